@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Changes the hosts of the stores that no list of tests/sequence changes in this way, with TLS. Two of three hosts move in one rollout, with
 # Redis with Sentinel, and with etcd and Citus if CITUS_IMAGE names an image such as citusdata/citus:14.1.0-pg17. On new hosts, Redis, NATS and
-# Consul then grow from one server, and Sentinel goes through the other changes. `hosts.sh` describes the arguments. Needs what `machines.sh` needs.
+# Consul then grow from one server, and Sentinel goes through the other changes. At last the cluster is removed.
+# `hosts.sh` describes the arguments. Needs what `machines.sh` needs.
 # shellcheck disable=SC2016
 set -euo pipefail
 shopt -s inherit_errexit
@@ -9,7 +10,7 @@ cd "$(dirname "$0")/../.."
 # shellcheck source=tests/rollout/hosts.sh
 . tests/rollout/hosts.sh
 
-scenarios=(first_start move nothing_is_lost one_server three_servers one_consul only_sentinel early_stop replaced_host silent_host more_and_fewer empty_majority)
+scenarios=(first_start move nothing_is_lost one_server three_servers one_consul only_sentinel early_stop replaced_host silent_host more_and_fewer empty_majority removed)
 program=shop-edited package=tests/shop
 
 programs() { copy_programs shop shop-edited; }
@@ -192,6 +193,22 @@ empty_majority() {
     says slave member cache-2 ROLE
     lurus run shop quorum-recovery cache-3 --confirm shop
     rolled_out --without node-1 --without node-4
+}
+
+# Types the commands of "Remove a cluster" in the manual.
+removed() {
+    local number commands
+    commands=$(sed -n '/^## Remove a cluster/,/^## /p' docs/servers.md | grep '^sudo ')
+    for number in $NODES; do
+        "${laptop[@]}" ssh "node-$number" "set -e; $commands"
+        on "node-$number" rm -rf /opt/lurus/shop.state /etc/lurus-shop /var/lib/lurus-shop
+        "$machines" reboot "node-$number"
+        eventually "${laptop[@]}" ssh "node-$number" sudo docker info
+        if on "node-$number" sh -c 'docker ps --all; docker volume ls; nft list tables; systemctl list-units --all; cat /etc/hosts; find /etc /opt' |
+            grep -E 'lurus[-/]shop'; then
+            fail "node-$number still has these"
+        fi
+    done
 }
 
 run_scenarios "$@"
