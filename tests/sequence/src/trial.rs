@@ -91,9 +91,13 @@ pub(crate) fn run(site: &mut Site, step: &Step) -> Result<String> {
     if in_dns.hosts.len() == 1 && matches!(step.operation, Operation::Move { .. }) {
         in_dns.hosts.push(site.machines.next_host());
     }
-    // Each pass would wait for them at each instance.
-    let has_long_streams = site.description.is_light
-        && !matches!(step.operation, Operation::Move { .. } | Operation::Separate);
+    // Each restart of an instance waits for them. `light.txt` has the one rotation that takes that time.
+    let has_long_streams = match step.operation {
+        _ if !site.description.is_light => false,
+        Operation::Move { .. } | Operation::Separate | Operation::Grow | Operation::Shrink => false,
+        Operation::Rotate { .. } => site.description.has_released_template,
+        _ => true,
+    };
     let mut trial = Trial {
         clients: Clients::start(&site.machines, &in_dns, has_long_streams)?,
         before: Before {
