@@ -67,15 +67,15 @@ impl Trial<'_> {
         self.wait_for_clean_status()
     }
 
-    /// Each store's recovery from the third host has to stop at a check, with this text.
+    /// Each store's recovery from the third host has to refuse, for a reason that begins with this text.
     fn recoveries_refuse(&self, reason: &str) -> Result<()> {
+        let refusal = format!("this procedure is only for the case that {reason}");
         for store in ["redis", "nats", "consul"] {
             let line = confirmed(&format!("cargo xtask run shop quorum-recovery {store}-3"));
             let outcome = self.site.read(&line)?;
-            let last_stage = outcome.stages().last().map(|stage| stage.title.to_owned());
             println!("$ {line}\n{}", outcome.text);
             ensure!(
-                outcome.is_refusal() && last_stage.unwrap_or_default().contains(reason),
+                outcome.is_refusal() && outcome.text.contains(&refusal),
                 "`{line}` has not refused as it should"
             );
         }
