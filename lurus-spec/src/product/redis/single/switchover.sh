@@ -9,6 +9,11 @@ client=$*
 server() { timeout 5 $client -e -h "$address" -p "$port" "$@" </dev/null; }
 role=$(server role)
 case $role in master*) ;; *) exit 0 ;; esac
+# As in forget.sh. Redis itself waits for its replicas when it stops.
+if grep -q -e -server /proc/1/comm; then
+  echo 'this server has no Sentinel yet, so it restarts as the master'
+  exit 0
+fi
 
 # Sentinel uses TLS exactly when replication does.
 tls=
