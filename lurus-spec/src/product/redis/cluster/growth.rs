@@ -11,9 +11,11 @@ pub(super) fn resizing(redis: &RedisCluster) -> Resizing {
         joining: Some(MemberSteps {
             steps: Words::new(
                 format!(
-                    "once they are running, {task} rebalances the keys onto the new shards, without downtime"
+                    "once they are running, {task} adds them, and rebalances the keys onto any new shards, without downtime"
                 ),
-                format!("它们运行之后，{task} 会把应有份额的键移到新分片，客户端不受影响"),
+                format!(
+                    "它们运行之后，{task} 会把它们加入集群；如有新分片，还会把应有份额的键移过去，客户端不受影响"
+                ),
             ),
             most: None,
         }),
@@ -28,10 +30,11 @@ pub(super) fn resizing(redis: &RedisCluster) -> Resizing {
                 MostMembers::ForEach("emptied", usize::try_from(copies).unwrap_or(usize::MAX)),
                 Words::new(
                     format!(
-                        "their keys would be lost: first mark them with `.emptied(…)`, and wait until {task} has moved the keys to the other shards"
+                        "their keys would be lost: first mark them with `.emptied(…)`, and wait until {task} has moved the keys to the other shards. \
+                         If you have only lowered `.replicas(…)`, undo that: a running cluster cannot have fewer"
                     ),
                     format!(
-                        "它们的键会丢失：先用 `.emptied(…)` 描述它们，等 {task} 把键移到其他分片"
+                        "它们的键会丢失：先用 `.emptied(…)` 描述它们，等 {task} 把键移到其他分片。如果只是调低了 `.replicas(…)`，请改回去：运行中的集群不能减少副本"
                     ),
                 ),
             )),
