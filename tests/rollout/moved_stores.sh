@@ -10,7 +10,7 @@ cd "$(dirname "$0")/../.."
 # shellcheck source=tests/rollout/hosts.sh
 . tests/rollout/hosts.sh
 
-scenarios=(first_start move nothing_is_lost one_server three_servers one_consul only_sentinel early_stop replaced_host silent_host more_and_fewer empty_majority removed)
+scenarios=(first_start move nothing_is_lost one_server three_servers only_sentinel early_stop replaced_host silent_host more_and_fewer empty_majority removed)
 program=shop-edited package=tests/shop
 
 programs() { copy_programs shop shop-edited; }
@@ -99,7 +99,7 @@ one_server() {
     remove_all
     new_repository
     programs
-    unset BUILT_IMAGE
+    unset BUILT_IMAGE changes
     describe VARIANT=moving NODES=1 NATS_SERVERS=1 CONSUL_SERVERS=1 ${CONSUL_IMAGE:+"CONSUL_IMAGE=$CONSUL_IMAGE"}
     get_images "$work/generated/shop/hosts/node-1"
     boot 1 2 3
@@ -115,8 +115,6 @@ one_server() {
     says '"seq":1' nats orders.first message
 }
 
-consul_servers() { [ "$(inside 1 consul-1 wget -q -O - 127.0.0.1:8500/v1/status/peers | grep -o :8300 | wc -l)" = "$CONSUL_SERVERS" ]; }
-
 three_servers() {
     local retention
     describe NODES="1 2 3" NATS_SERVERS=3 CONSUL_SERVERS=3
@@ -126,13 +124,7 @@ three_servers() {
     done
     says '"messages":1' nats '$JS.API.STREAM.INFO.ORDERS'
     grep -qF '"num_replicas":3' "$work/said" || fail "the described stream has not got its replicas"
-    consul_servers
-}
-
-one_consul() {
-    describe CONSUL_SERVERS=1
-    rolled_out
-    consul_servers
+    says '"10.0.0.13:8300"' inside 1 consul-1 wget -q -O - 127.0.0.1:8500/v1/status/peers
 }
 
 only_sentinel() {
@@ -189,8 +181,11 @@ empty_majority() {
     done
     # Five times as long as Sentinel needs for a failover.
     sleep 40
-    says slave member cache-1 ROLE
+    says "this server is empty: waiting" on node-5 docker logs lurus-shop-cache-1-1
+    says "Connection refused" member cache-1 ROLE
     says slave member cache-2 ROLE
+    # The recovery asks each running member for its role, and this one cannot answer.
+    on node-5 docker kill lurus-shop-cache-1-1
     lurus run shop quorum-recovery cache-3 --confirm shop
     rolled_out --without node-1 --without node-4
 }

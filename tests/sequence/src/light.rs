@@ -109,7 +109,7 @@ pub(crate) fn create_own_streams(site: &Site, step: &Step) -> Result<()> {
     Ok(())
 }
 
-/// Fails unless they still have their replicas, messages and consumers.
+/// Fails unless they still have their replicas, messages and consumers. `status` is not clean while a stream has too few replicas.
 pub(crate) fn remove_own_streams(site: &Site, step: &Step) -> Result<()> {
     if let Some(replicas) = replicas_that_suffice(site, step) {
         eventually(60.0, || gateway(site, &["check-streams", replicas]))?;

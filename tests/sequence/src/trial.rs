@@ -256,6 +256,7 @@ impl Trial<'_> {
                 if !std::mem::replace(&mut is_tidy, true) {
                     self.heal()?;
                     operation::tidy(self.site, &self.step.operation)?;
+                    light::remove_own_streams(self.site, self.step)?;
                 }
                 next = self.advised_by_status()?;
             }

@@ -40,9 +40,7 @@ pub(super) fn cluster() -> Cluster {
         cluster.add(nats.on(nodes[..count.into()].to_vec()));
     }
     if let Some(count @ 1..) = variable::<usize>("CONSUL_SERVERS") {
-        let (servers, agents) = nodes.split_at(count);
-        let consul = Consul::new("consul").on(servers.to_vec());
-        cluster.add(consul.agents(agents.to_vec()));
+        cluster.add(Consul::new("consul").on(nodes[..count].to_vec()));
     }
     if has_citus {
         let etcd = cluster.add(Etcd::new("etcd").on(nodes.clone()));

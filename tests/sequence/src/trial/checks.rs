@@ -26,7 +26,6 @@ impl Trial<'_> {
         self.note("members", eventually(patience, || self.member_lists()));
         if got_out {
             self.snapshot()?;
-            self.note("streams", light::remove_own_streams(self.site, self.step));
             let checks: [(_, fn(&Self) -> _); _] = [
                 ("rollout", Self::nothing_to_do),
                 ("compose", Self::compose_would_recreate_nothing),

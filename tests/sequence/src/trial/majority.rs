@@ -3,6 +3,7 @@
 use anyhow::{Context as _, Result, ensure};
 
 use super::{MOST_COMMANDS, SETTLING, Trial};
+use crate::light;
 use crate::output::verb;
 use crate::requests::{Kind, now};
 use crate::site::{ROLLOUT, STATUS, eventually};
@@ -35,6 +36,7 @@ impl Trial<'_> {
             "the rollout onto the new hosts has failed"
         );
         self.announced.push((&Kind::ALL, began..now()));
+        light::remove_own_streams(self.site, self.step)?;
         ensure!(self.advised_by_status()?.is_none(), "`status` advises more");
         Ok(())
     }
