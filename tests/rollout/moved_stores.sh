@@ -196,6 +196,7 @@ removed() {
     commands=$(sed -n '/^## Remove a cluster/,/^## /p' docs/servers.md | grep '^sudo ')
     for number in $NODES; do
         "${laptop[@]}" ssh "node-$number" "set -e; $commands"
+        on "node-$number" truncate --size 0 /etc/nftables.conf
         on "node-$number" rm -rf /opt/lurus/shop.state /etc/lurus-shop /var/lib/lurus-shop
         "$machines" reboot "node-$number"
         eventually "${laptop[@]}" ssh "node-$number" sudo docker info
