@@ -75,7 +75,7 @@ write_to_either_side() {
     while [ -e "$work/writes" ]; do
         for side in legacy:legacy@10.0.9.14/legacy "app:$password@10.0.9.11:5000/shop"; do
             number=$((number + 1))
-            if timeout 20 "${outside[@]}" psql -Xq "postgresql://$side" -c "INSERT INTO numbers VALUES ($number)" 2>/dev/null; then
+            if timeout 20 "${within[@]}" psql -Xq "postgresql://$side" -c "INSERT INTO numbers VALUES ($number)" 2>/dev/null; then
                 echo "$number ${side##*/}"
             fi
         done
