@@ -99,6 +99,18 @@ fn a_host_gives_up_the_virtual_ip_before_its_peers_forget_it() {
 }
 
 #[test]
+fn a_server_of_nats_stops_as_soon_as_it_has_left() {
+    let steps = steps(LIGHT.on(&[1, 2, 3, 4, 5]), LIGHT);
+    for server in ["nats-5", "nats-4"] {
+        let left = format!("leave/{server}");
+        let place = steps.iter().position(|step| step.starts_with(&left));
+        let next = &steps[place.unwrap() + 1];
+        let stops = next.starts_with("remove/") && next.contains(server);
+        assert!(stops, "{steps:#?}");
+    }
+}
+
+#[test]
 fn members_of_sentinel_and_citus_move() {
     let stores = Settings::of(|numbers| {
         let (mut cluster, hosts) = site(numbers);

@@ -141,6 +141,29 @@ impl Moving<'_, '_> {
         stages
     }
 
+    /// Each member hands over just before its removal, or it could get the data of the next one. It stops just after: one that has
+    /// missed its own removal would go on answering its peers' clients, with errors.
+    pub(crate) fn with_hand_overs(&self, removals: Vec<Stage>) -> Vec<Stage> {
+        let mut stages = Vec::new();
+        for removal in removals {
+            let name = match &removal.steps[0].action {
+                Action::Forget(member, _) => Some(member.instance.member.clone()),
+                _ => None,
+            };
+            let is_meant = |one: &Departure<'_>| name.as_deref() == Some(one.name());
+            stages.extend(self.turnover().hand_overs_of(is_meant));
+            stages.push(removal);
+            let emptied = self.departures.surplus.iter().filter(|one| {
+                is_meant(one)
+                    && one.is_running
+                    && self.plan.contract(one.workload).hand_over.is_some()
+                    && !self.departures.early.iter().any(is_meant)
+            });
+            stages.push(self.stop(emptied));
+        }
+        stages
+    }
+
     /// If no host stays, the site is down once its edge stops. Monitoring, exporters and other helpers need not add to that time.
     fn leaves_before_edge(&self, one: &Departure<'_>) -> bool {
         let group = one.workload;

@@ -97,7 +97,7 @@ impl<'p> Builder<'p> {
     pub(super) fn prepare_stores(&mut self) {
         let mut stages = Vec::from_iter(self.switchovers().into_values());
         let leaves = self.planner.leaves(self.change);
-        stages.extend(self.moving.turnover().with_hand_overs(leaves));
+        stages.extend(self.moving.with_hand_overs(leaves));
         stages.push(self.planner.pass.orders(&Hosts, self.plan));
         if self.turns().next().is_some() && !stages.iter().all(Stage::is_empty) {
             // The files say to whoever goes on after an interruption that this has begun.

@@ -116,19 +116,7 @@ impl<'p> Turnover<'_, 'p> {
         })
     }
 
-    /// Each hands over just before its removal, or it could get the data of the next one.
-    pub(crate) fn with_hand_overs(&self, removals: Vec<Stage>) -> Vec<Stage> {
-        let mut stages = Vec::new();
-        for removal in removals {
-            if let Action::Forget(member, _) = &removal.steps[0].action {
-                stages.extend(self.hand_overs_of(|one| one.name() == member.instance.member));
-            }
-            stages.push(removal);
-        }
-        stages
-    }
-
-    fn hand_overs_of(&self, is_meant: impl Fn(&Departure<'_>) -> bool) -> Vec<Stage> {
+    pub(super) fn hand_overs_of(&self, is_meant: impl Fn(&Departure<'_>) -> bool) -> Vec<Stage> {
         let running = self
             .outgoing()
             .filter(|one| one.is_running && is_meant(one));
