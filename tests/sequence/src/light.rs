@@ -91,13 +91,18 @@ pub(crate) fn redis_members(site: &Site) -> Result<Vec<(String, Host)>> {
 
 /// The fewest replicas with which a stream outlives this step, if the step takes servers of NATS away.
 fn replicas_that_suffice(site: &Site, step: &Step) -> Option<&'static str> {
-    match step.operation {
-        _ if !site.description.is_light => None,
-        Operation::Survive { .. } => Some("3"),
-        Operation::Replace { .. } => Some("2"),
-        Operation::Move { .. } | Operation::Shrink if !step.disturbances.is_empty() => Some("2"),
-        Operation::Move { .. } | Operation::Shrink => Some("1"),
-        _ => None,
+    let operation = &step.operation;
+    let leaves = matches!(operation, Operation::Move { .. } | Operation::Shrink);
+    if !site.description.is_light {
+        None
+    } else if matches!(operation, Operation::Survive { .. }) {
+        Some("3")
+    } else if leaves && step.disturbances.is_empty() {
+        Some("1")
+    } else if leaves || matches!(operation, Operation::Replace { .. }) {
+        Some("2")
+    } else {
+        None
     }
 }
 

@@ -92,12 +92,13 @@ pub(crate) fn run(site: &mut Site, step: &Step) -> Result<String> {
         in_dns.hosts.push(site.machines.next_host());
     }
     // Each restart of an instance waits for them. `light.txt` has the one rotation that takes that time.
-    let has_long_streams = match step.operation {
-        _ if !site.description.is_light => false,
-        Operation::Move { .. } | Operation::Separate | Operation::Grow | Operation::Shrink => false,
-        Operation::Rotate { .. } => site.description.has_released_template,
-        _ => true,
-    };
+    let changes_hosts = matches!(
+        step.operation,
+        Operation::Move { .. } | Operation::Separate | Operation::Grow | Operation::Shrink
+    );
+    let is_quick_rotation = matches!(step.operation, Operation::Rotate { .. })
+        && !site.description.has_released_template;
+    let has_long_streams = site.description.is_light && !changes_hosts && !is_quick_rotation;
     let mut trial = Trial {
         clients: Clients::start(&site.machines, &in_dns, has_long_streams)?,
         before: Before {

@@ -146,11 +146,12 @@ impl Moving<'_, '_> {
     pub(crate) fn with_hand_overs(&self, removals: Vec<Stage>) -> Vec<Stage> {
         let mut stages = Vec::new();
         for removal in removals {
-            let name = match &removal.steps[0].action {
-                Action::Forget(member, _) => Some(member.instance.member.clone()),
-                _ => None,
+            let Action::Forget(member, _) = &removal.steps[0].action else {
+                stages.push(removal);
+                continue;
             };
-            let is_meant = |one: &Departure<'_>| name.as_deref() == Some(one.name());
+            let name = member.instance.member.clone();
+            let is_meant = |one: &Departure<'_>| one.name() == name;
             stages.extend(self.turnover().hand_overs_of(is_meant));
             stages.push(removal);
             let emptied = self.departures.surplus.iter().filter(|one| {
