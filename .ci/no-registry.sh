@@ -35,6 +35,8 @@ make_all_images() {
     # One application shows what five would: each of the prepared ones tries all stores whenever it is asked for its health, and
     # those of five services leave a small machine no time for anything else.
     { echo services: && cat -- "${pinned[@]}" | grep -Ev '^(certbot|citus|patroni|postgres)(-base|-next)? =|lurus-(billing|log|provider|sync):' | sed -n 's/^\([a-z-]*\) = \("[^"]*"\)$/\1 \2/p' | sort -u | awk '{ print "  s" NR ": {image: " $2 "}" }'; } >"$pins"
+    # The clusters of 0.2.0 that `upgrade_tls` and `encryption` upgrade have this pin.
+    echo '  released-nats: {image: "nats:2.14.10-alpine"}' >>"$pins"
     # It names the images that it has not: whoever would run one says so, and what goes on without it.
     bash "$prepare" "$pins" &
     # The bases of the recipes need only the engine and Compose, which it installs first.
