@@ -56,6 +56,7 @@ plain_capture() {
 plain_clients_refused() {
     writing plain
     describe STAGE=required
+    allow_newer_nats
     lurus secrets stores >/dev/null
     if passes plain lurus rollout stores --yes; then fail "plain ports were closed on their clients"; fi
     for store in pgbouncer redis nats; do

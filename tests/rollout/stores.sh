@@ -80,3 +80,10 @@ no_write_lost() {
     [ -n "$writer" ] || fail "no scenario of this run has started the clients"
     count_writes
 }
+
+# The release that starts these clusters had an older NATS, and its upgrade has no way back.
+allow_newer_nats() {
+    local via=()
+    lurus gen --allow-danger=stores --change 'image nats: "nats:2.14.10-alpine" -> "nats:2.15.1-alpine"'
+    describe
+}

@@ -52,6 +52,7 @@ old_release() {
 }
 
 upgrade() {
+    allow_newer_nats
     writing tls
     now tls upgrade
     says "rolled out:" lurus rollout stores --yes
