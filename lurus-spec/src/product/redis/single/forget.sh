@@ -4,7 +4,7 @@ set -eu
 group=$1 described=$2
 shift 2
 client=$*
-# A single server that is getting replicas has no Sentinel until it restarts. Only then is a script its process 1.
+# A single server that is getting replicas has no Sentinel until it restarts. Until then, the server itself is process 1.
 if grep -q -e -server /proc/1/comm; then exit 0; fi
 # shellcheck disable=SC2086
 sentinel() { timeout 5 $client -e --user admin sentinel "$1" "$group" </dev/null; }
