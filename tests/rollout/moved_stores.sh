@@ -71,7 +71,7 @@ member() { lurus exec shop "$1" <<<"$2"; }
 # The keys of all earlier changes are there, and each Sentinel knows the described hosts and no other.
 is_intact() {
     local number known described
-    says "keys $changes" echo "keys $(redis DBSIZE)"
+    [ "$(redis DBSIZE)" = "$changes" ] || fail "Redis does not have exactly $changes keys"
     described=$(for number in $NODES; do echo "10.0.0.1$number"; done | sort)
     for number in $NODES; do
         known=$(on "node-$number" grep -rhE '^sentinel (known-|monitor )' /var/lib/docker/volumes --include '*.conf' | cut -d ' ' -f 4 | sort -u)
@@ -125,6 +125,7 @@ three_servers() {
     says '"messages":1' nats '$JS.API.STREAM.INFO.ORDERS'
     grep -qF '"num_replicas":3' "$work/said" || fail "the described stream has not got its replicas"
     says '"10.0.0.13:8300"' inside 1 consul-1 wget -q -O - 127.0.0.1:8500/v1/status/peers
+    [ "$(grep -o :8300 "$work/said" | wc -l)" = 3 ] || fail "Consul does not have three servers"
 }
 
 only_sentinel() {
@@ -192,7 +193,7 @@ empty_majority() {
 
 # Types the commands of "Remove a cluster" in the manual.
 removed() {
-    local number commands
+    local number commands left
     commands=$(sed -n '/^## Remove a cluster/,/^## /p' docs/servers.md | grep '^sudo ')
     for number in $NODES; do
         "${laptop[@]}" ssh "node-$number" "set -e; $commands"
@@ -200,10 +201,8 @@ removed() {
         on "node-$number" rm -rf /opt/lurus/shop.state /etc/lurus-shop /var/lib/lurus-shop
         "$machines" reboot "node-$number"
         eventually "${laptop[@]}" ssh "node-$number" sudo docker info
-        if on "node-$number" sh -c 'docker ps --all; docker volume ls; nft list tables; systemctl list-units --all; cat /etc/hosts; find /etc /opt' |
-            grep -E 'lurus[-/]shop'; then
-            fail "node-$number still has these"
-        fi
+        left=$(on "node-$number" sh -ec 'docker ps --all; docker volume ls; nft list tables; systemctl list-units --all; cat /etc/hosts; find /etc /opt')
+        if grep -E 'lurus[-/]shop' <<<"$left"; then fail "node-$number still has these"; fi
     done
 }
 
