@@ -20,6 +20,8 @@ if grep -q clickhouse-1 "generated/$cluster/local/clients.json"; then unseen=(--
 # The images of the clusters, of the tests' own, and of a new repository.
 pinned=(spec/images.toml tests/spec/images.toml xtask/lurus/template/spec/images.toml xtask/e2e/src/recovery/images.toml tests/xtask/life.toml tests/compiler/images/pins.toml
     tests/releases/23861955/spec/images.toml)
+# The pin of 0.2.0, whose clusters `upgrade_tls` and `encryption` upgrade.
+released_nats=nats:2.14.10
 
 # What the generated recipes begin with, what they copy from, and an image that the prepared ones lack. pgBackRest comes before PostgreSQL.
 based() {
@@ -35,13 +37,12 @@ make_all_images() {
     # One application shows what five would: each of the prepared ones tries all stores whenever it is asked for its health, and
     # those of five services leave a small machine no time for anything else.
     { echo services: && cat -- "${pinned[@]}" | grep -Ev '^(certbot|citus|patroni|postgres)(-base|-next)? =|lurus-(billing|log|provider|sync):' | sed -n 's/^\([a-z-]*\) = \("[^"]*"\)$/\1 \2/p' | sort -u | awk '{ print "  s" NR ": {image: " $2 "}" }'; } >"$pins"
-    # The clusters of 0.2.0 that `upgrade_tls` and `encryption` upgrade have this pin.
-    echo '  released-nats: {image: "nats:2.14.10-alpine"}' >>"$pins"
+    echo "  released-nats: {image: \"$released_nats-alpine\"}" >>"$pins"
     # It names the images that it has not: whoever would run one says so, and what goes on without it.
     bash "$prepare" "$pins" &
     # The bases of the recipes need only the engine and Compose, which it installs first.
     until docker compose ls >/dev/null 2>&1; do kill -0 $! && sleep 1 || return; done
-    based | xargs .ci/bases/make
+    based | xargs .ci/bases/make $released_nats
     wait $! || true
     with_owner
     .ci/bases/make "$(sed -n 's/^redis = "\(.*\)"/\1/p' spec/images.toml)"
