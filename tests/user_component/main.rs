@@ -24,7 +24,7 @@ mod secure_cache;
 mod worker;
 
 use memcached::Memcached;
-use object_store::{Configuration, ObjectStore, TEMPLATE};
+use object_store::ObjectStore;
 use secure_cache::SecureCache;
 use worker::Worker;
 
@@ -326,12 +326,6 @@ fn what_it_claims_to_survive_is_tried() {
         titles.contains(&"L0204 losing host node-4 stops `objects`".to_owned()),
         "{titles:?}"
     );
-}
-
-#[test]
-fn its_template_reads_what_it_has() {
-    let mistakes = template::check_against(TEMPLATE, &Configuration::example());
-    assert!(mistakes.is_empty(), "{}", mistakes.join("\n"));
 }
 
 /// The store with its monitoring. The cluster makes no claims, because there is only one Prometheus and one Grafana.

@@ -43,7 +43,7 @@ impl ObjectStoreRef {
 /// What `object_store.conf.hbs` reads.
 #[derive(Debug, Serialize)]
 #[serde(crate = "lurus::template::serde")]
-pub(crate) struct Configuration {
+struct Configuration {
     listen: String,
     own: String,
     servers: Vec<String>,
@@ -52,22 +52,7 @@ pub(crate) struct Configuration {
     capacity: u64,
 }
 
-impl Configuration {
-    /// One that has something everywhere.
-    pub(crate) fn example() -> Self {
-        Self {
-            listen: "0.0.0.0:9000".to_owned(),
-            own: "objects-1".to_owned(),
-            servers: vec!["objects-1:9000".to_owned()],
-            events: vec!["nats-1:4222".to_owned()],
-            buckets: vec!["uploads".to_owned()],
-            capacity: 1,
-        }
-    }
-}
-
-/// The template of the configuration, for the test that it reads what there is.
-pub(crate) const TEMPLATE: &str = include_str!("object_store.conf.hbs");
+const TEMPLATE: &str = include_str!("object_store.conf.hbs");
 
 /// Rules of teams begin at L9001, where built-in ones never are.
 pub(crate) const RULES: &[Rule] = &[Rule {
@@ -324,4 +309,19 @@ impl ObjectStore {
             ],
         )
     }
+}
+
+#[test]
+fn the_template_matches_its_configuration() {
+    // No list is empty, so that the check sees inside each loop of the template.
+    let sample = Configuration {
+        listen: "0.0.0.0:9000".to_owned(),
+        own: "objects-1".to_owned(),
+        servers: vec!["objects-1:9000".to_owned()],
+        events: vec!["nats-1:4222".to_owned()],
+        buckets: vec!["uploads".to_owned()],
+        capacity: 1,
+    };
+    let mistakes = template::check_against(TEMPLATE, &sample);
+    assert!(mistakes.is_empty(), "{}", mistakes.join("\n"));
 }
