@@ -101,6 +101,17 @@ agent() {
     [ "$first" = "$address" ] || ip route replace 10.43.0.0/16 via "$first"
     [ "$first" != "$address" ] || ip route replace 10.43.0.0/16 dev eth0
     echo 1 >/proc/sys/net/ipv4/ip_forward
+    # As with flannel, a pod has its host's address outside the pod network. The firewalls of the other hosts admit only that.
+    nft -f - <<END
+table ip pods
+delete table ip pods
+table ip pods {
+    chain leaving {
+        type nat hook postrouting priority srcnat + 1
+        ip saddr 10.42.0.0/16 ip daddr != 10.42.0.0/16 masquerade
+    }
+}
+END
     mkdir -p /etc/cni/net.d
     cat >/etc/cni/net.d/10-pods.conflist <<END
 {"cniVersion": "0.4.0", "name": "pods", "plugins": [{"type": "bridge", "bridge": "cni0", "isDefaultGateway": true, "hairpinMode": true,

@@ -252,6 +252,8 @@ release_by_lurus() {
 
 commands() {
     under_load release_by_lurus
+    # Prometheus has kept its connections from before the firewall, so only a new one shows that pods get through.
+    kube exec prometheus-1 -- wget -q -T 20 -O /dev/null http://10.0.0.12:9100/
     expect 4 lurus exec shop --on k3s web-3 -- printenv RELEASE
 }
 
