@@ -324,7 +324,7 @@ services:
     labels:
       lurus.component: nats-proxy
       lurus.host: node-1
-      lurus.config: "14f97d296a9b5349"
+      lurus.config: "74176319d23c2f7d"
   nats-proxy-2:
     image: "haproxy:3.2.26-alpine"
     command:
@@ -378,7 +378,7 @@ services:
     labels:
       lurus.component: nats-proxy
       lurus.host: node-2
-      lurus.config: "14f97d296a9b5349"
+      lurus.config: "74176319d23c2f7d"
   nats-proxy-3:
     image: "haproxy:3.2.26-alpine"
     command:
@@ -432,7 +432,7 @@ services:
     labels:
       lurus.component: nats-proxy
       lurus.host: node-3
-      lurus.config: "14f97d296a9b5349"
+      lurus.config: "74176319d23c2f7d"
   nats-streams:
     image: "nats:2.15.1-alpine"
     user: "1000:1000"

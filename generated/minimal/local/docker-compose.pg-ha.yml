@@ -219,7 +219,7 @@ services:
     labels:
       lurus.component: haproxy
       lurus.host: node-1
-      lurus.config: "43b467bd37d16d5d"
+      lurus.config: "dab6562c01b355e2"
   haproxy-2:
     image: "haproxy:3.2.26-alpine"
     command:
@@ -276,7 +276,7 @@ services:
     labels:
       lurus.component: haproxy
       lurus.host: node-2
-      lurus.config: "43b467bd37d16d5d"
+      lurus.config: "dab6562c01b355e2"
   haproxy-3:
     image: "haproxy:3.2.26-alpine"
     command:
@@ -333,7 +333,7 @@ services:
     labels:
       lurus.component: haproxy
       lurus.host: node-3
-      lurus.config: "43b467bd37d16d5d"
+      lurus.config: "dab6562c01b355e2"
   pg-1:
     image: "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1"
     build:

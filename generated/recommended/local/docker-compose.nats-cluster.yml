@@ -324,7 +324,7 @@ services:
     labels:
       lurus.component: nats-proxy
       lurus.host: app-1
-      lurus.config: "22b7823e4e954f41"
+      lurus.config: "6aa02bae2e49caa7"
   nats-proxy-2:
     image: "haproxy:3.2.26-alpine"
     command:
@@ -378,7 +378,7 @@ services:
     labels:
       lurus.component: nats-proxy
       lurus.host: app-2
-      lurus.config: "22b7823e4e954f41"
+      lurus.config: "6aa02bae2e49caa7"
   nats-proxy-3:
     image: "haproxy:3.2.26-alpine"
     command:
@@ -432,7 +432,7 @@ services:
     labels:
       lurus.component: nats-proxy
       lurus.host: app-3
-      lurus.config: "22b7823e4e954f41"
+      lurus.config: "6aa02bae2e49caa7"
   nats-streams:
     image: "nats:2.15.1-alpine"
     user: "1000:1000"

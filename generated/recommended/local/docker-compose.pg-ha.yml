@@ -219,7 +219,7 @@ services:
     labels:
       lurus.component: haproxy
       lurus.host: app-1
-      lurus.config: "1a003d8a226d5ac7"
+      lurus.config: "077ff2dca4d3e473"
   haproxy-2:
     image: "haproxy:3.2.26-alpine"
     command:
@@ -276,7 +276,7 @@ services:
     labels:
       lurus.component: haproxy
       lurus.host: app-2
-      lurus.config: "1a003d8a226d5ac7"
+      lurus.config: "077ff2dca4d3e473"
   haproxy-3:
     image: "haproxy:3.2.26-alpine"
     command:
@@ -333,7 +333,7 @@ services:
     labels:
       lurus.component: haproxy
       lurus.host: app-3
-      lurus.config: "1a003d8a226d5ac7"
+      lurus.config: "077ff2dca4d3e473"
   pg-1:
     image: "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1"
     build:

@@ -11,9 +11,9 @@ from concurrent.futures import ThreadPoolExecutor
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 NAME, LOST = "shop.localhost", "10.0.1.12"
-INSTANCES = [
-    (host, port) for host in ["10.0.1.11", LOST, "10.0.1.13"] for port in [9000, 9001]
-]
+HOSTS = ["10.0.1.11", LOST, "10.0.1.13"]
+# The last two are NATS's. HAProxy passes any bytes to the first of them, and checks the second.
+INSTANCES = [(host, port) for host in HOSTS for port in [9000, 9001, 4222, 8222]]
 unready, servers = set(), {}
 
 
@@ -23,7 +23,8 @@ class Service(BaseHTTPRequestHandler):
     def do_GET(self):
         self.rfile.read(int(self.headers.get("Content-Length", 0)))
         host = self.server.server_address[0]
-        self.send_response(503 if self.path == "/ready" and host in unready else 200)
+        is_check = self.path.startswith(("/ready", "/healthz"))
+        self.send_response(503 if is_check and host in unready else 200)
         self.send_header("Transfer-Encoding", "chunked")
         self.send_header("X-Host", host)
         self.end_headers()
@@ -158,7 +159,7 @@ def all_unready():
     stream = send("/pause/25")
 
     def outage():
-        unready.update(host for host, _ in INSTANCES)
+        unready.update(HOSTS)
         time.sleep(15)
         unready.clear()
         time.sleep(10)
@@ -169,11 +170,25 @@ def all_unready():
 
 
 def one_unready():
-    """A client that keeps its connection leaves an instance that alone stays unready."""
+    """A client that keeps its connection leaves an instance that alone becomes unready."""
     serve()
+    leaves_unready_instance()
+
+
+def last_unready():
+    """A client connects while all instances are unready, and leaves the one that does not recover."""
+    unready.update(HOSTS)
+    serve()
+    leaves_unready_instance()
+
+
+def leaves_unready_instance():
     await_hosts(2)
+    # Until every first check has run, the proxy may use either backend.
+    time.sleep(5)
     stream = send("/pause/60")
     unready.add(stream.headers["X-Host"])
+    unready.intersection_update([stream.headers["X-Host"]])
     began = time.monotonic()
     is_whole, end = outcome(lambda: stream)
     assert not is_whole and end - began < 30

@@ -15,6 +15,8 @@ enum Proxy {
     CaddyAsEdge,
     /// HAProxy with `.balances(…)`.
     Balancer,
+    /// HAProxy with `.nats(…)`.
+    NatsBalancer,
 }
 
 fn web(cluster: &mut Cluster, service: Service) -> ServiceRef {
@@ -93,6 +95,10 @@ impl Proxy {
                         .balances(&web, "http", 8500),
                 );
             }
+            Self::NatsBalancer => {
+                let events = cluster.add(Nats::new("events").on(NODES));
+                cluster.add(HaProxy::new("haproxy").on(NODES).nats(&events, 8500));
+            }
         }
         let compiled = compiled(&cluster);
         set_timers(&network, &compiled);
@@ -103,9 +109,9 @@ impl Proxy {
                 network.member(&compiled, "edge-1", "");
             }
             Self::CaddyAsEdge => network.caddy(&pinned("caddy"), &compiled, 1),
-            Self::Balancer => haproxy(&mut network, &compiled),
+            Self::Balancer | Self::NatsBalancer => haproxy(&mut network, &compiled),
         }
-        let port = if matches!(self, Self::Balancer) {
+        let port = if matches!(self, Self::Balancer | Self::NatsBalancer) {
             "8500"
         } else {
             "443"
@@ -156,6 +162,12 @@ fn a_stream_from_a_silent_host_ends_and_a_slow_one_does_not() {
 #[ignore = "needs root and Docker; .ci/run has them"]
 fn haproxy_closes_the_sessions_of_the_only_unready_instance() {
     Proxy::Balancer.passes("one_unready");
+}
+
+#[test]
+#[ignore = "needs root and Docker; .ci/run has them"]
+fn haproxy_closes_sessions_that_began_while_all_members_were_unready() {
+    all_pass("last_unready", &[Proxy::Balancer, Proxy::NatsBalancer]);
 }
 
 #[test]

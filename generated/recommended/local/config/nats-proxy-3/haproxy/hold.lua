@@ -5,7 +5,7 @@
 local HEALTH_FILE = "/tmp/haproxy.health"
 -- In seconds: how long a new process may take to find the primary, and how long a primary's checks may time out.
 local WARM_UP, PATIENCE = 4, 30
--- In seconds: how long an unready instance of a service keeps its sessions while another one is ready.
+-- In seconds: how long an unready member keeps its sessions while another one is ready.
 local STRAGGLING = 10
 
 local held_until = 0
@@ -106,12 +106,20 @@ local function restore_health(servers)
     end
 end
 
+-- Sessions that began while all members were unready belong to the fallback backend, whose check only connects.
+local function close_sessions(one)
+    one.server:shut_sess()
+    if one.fallback then
+        one.fallback:shut_sess()
+    end
+end
+
 -- After a reload, the old process keeps its sessions but runs no checks.
 local function close_dead_sessions(servers)
     local health = read_health()
     for _, one in ipairs(servers) do
         if health[one.member] == "-" then
-            one.server:shut_sess()
+            close_sessions(one)
         end
     end
 end
@@ -133,9 +141,9 @@ end
 
 -- Instances that share a store become unready together, and still serve what needs no store. Closing their sessions helps only if the
 -- instance is gone, or if another one stays ready.
-local function keeps_sessions(one, has_ready_peer)
-    one.straggles_since = has_ready_peer and (one.straggles_since or now()) or nil
-    return not one.check:find("L4") and now() < (one.straggles_since or math.huge) + STRAGGLING
+local function has_straggled(one, has_ready_peer)
+    one.straggles_since = one.is_down and has_ready_peer and (one.straggles_since or now()) or nil
+    return now() >= (one.straggles_since or math.huge) + STRAGGLING
 end
 
 local function follow_checks(servers)
@@ -154,12 +162,14 @@ local function follow_checks(servers)
     for _, one in ipairs(servers) do
         if one.is_up and one.has_role then
             review_primary(one, passes[one.backend])
-        elseif not (one.is_service and one.is_down) then
-            one.straggles_since = nil
-        elseif keeps_sessions(one, passes[one.backend]) then
-            health[one.member] = "?"
-        else
-            one.server:shut_sess()
+        elseif one.fallback and has_straggled(one, passes[one.backend]) then
+            close_sessions(one)
+        elseif one.is_service and one.is_down then
+            if one.check:find("L4") then
+                one.server:shut_sess()
+            else
+                health[one.member] = "?"
+            end
         end
         has_changed = has_changed or saved[one.member] ~= health[one.member]
     end
@@ -172,10 +182,18 @@ core.register_task(function()
     local servers = {}
     for backend, proxy in pairs(core.backends) do
         local has_role = backend == "postgres_rw" or backend:find("^redis%-[^.]*$")
-        local is_service = backend:find("%.") and core.backends[backend .. ":any"]
+        local fallback = core.backends[backend .. ":any"]
+        local is_service = fallback and backend:find("%.")
         for name, server in pairs(proxy.servers) do
-            local member = member_of(backend, name)
-            table.insert(servers, { backend = backend, name = name, member = member, server = server, has_role = has_role, is_service = is_service })
+            table.insert(servers, {
+                backend = backend,
+                name = name,
+                member = member_of(backend, name),
+                server = server,
+                fallback = fallback and fallback.servers[name],
+                has_role = has_role,
+                is_service = is_service,
+            })
         end
     end
     restore_health(servers)
