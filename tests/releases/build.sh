@@ -8,7 +8,7 @@ program=$folder/tests/shop/sequence.rs
 mkdir -p "${program%/*}"
 [ -e "$program" ] || git archive $commit | tar --directory "$folder" --extract
 # There, the released template is the current one.
-{ cat tests/shop/sequence.rs && echo 'use shop as shop_0_6;'; } >"$program.new"
-cmp --quiet "$program.new" "$program" || mv "$program.new" "$program"
+source=$(cat tests/shop/sequence.rs && echo 'use shop as shop_0_6;')
+cmp --quiet - "$program" <<<"$source" || printf '%s\n' "$source" >"$program"
 (cd "$folder" && cargo build --locked --quiet --target-dir target --package shop --bins)
 echo "$folder/target/debug"
