@@ -9,6 +9,7 @@ mod nats_start;
 mod pipeline;
 mod postgres_keep;
 mod postgres_major;
+mod postgres_promotion;
 mod postgres_push;
 mod redis_changes;
 mod redis_fail_back;

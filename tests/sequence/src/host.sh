@@ -105,6 +105,10 @@ forget_timeline() {
     local key=/service/shop-pg/config
     etcd "$1" put $key "$(etcd "$1" get --print-value-only $key | sed -E 's/,"last_timeline":[0-9]+//')"
 }
+# What Patroni has recorded about the primary, its quorum and its WAL position.
+save_records() { for key in sync status; do etcd "$1" get --print-value-only /service/shop-pg/$key >/run/patroni.$key; done; }
+restore_records() { for key in sync status; do etcd "$1" put /service/shop-pg/$key "$(</run/patroni.$key)"; done; }
+holds_lock() { patroni "$1" list --format tsv | grep -P "\t$1\t\S+\tLeader\t"; }
 leave_etcd() {
     local id
     id=$(etcd "etcd-$1" member list | grep ", etcd-$1," | cut -d , -f 1)

@@ -152,7 +152,7 @@ spec:
         app.kubernetes.io/managed-by: lurus
         lurus/scope: minimal-pg
       annotations:
-        lurus/config: "3279ad946df77385"
+        lurus/config: "2f0d1f5b5057e421"
         lurus/recipe: "3b2c32526bf86365"
     spec:
       serviceAccountName: pg

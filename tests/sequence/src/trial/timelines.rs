@@ -30,8 +30,12 @@ impl Trial<'_> {
     pub(super) fn restart_hastily(&mut self, rounds: u32) -> Result<()> {
         self.fault.has_struck = true;
         let (began, mut taken, mut has_skipped) = (now(), BTreeSet::new(), false);
-        for (number, round) in (1..=rounds).zip([Round::Missed, Round::Race].iter().cycle()) {
-            let short = self.restart_all(*round)?;
+        for number in 1..=rounds {
+            let short = match number % 4 {
+                0 => self.restart_all(Round::Race)?,
+                2 => self.restart_unrecorded()?,
+                _ => self.restart_all(Round::Missed)?,
+            };
             let timeline = self.wait_until_healed()?;
             let history = self.site.sql(&format!(
                 "SELECT pg_read_file('pg_wal/{timeline:08X}.history')"
@@ -112,6 +116,34 @@ impl Trial<'_> {
         self.on_each("start_member", &[&first, third])?;
         sleep(ELECTION);
         self.on_each("start_member", &[second])?;
+        Ok(timeline)
+    }
+
+    /// Leaves the members as if they had stopped after a new primary's first commits, and before Patroni recorded that primary. The
+    /// former one starts first. Returns the timeline of those commits.
+    fn restart_unrecorded(&self) -> Result<u32> {
+        let first = self.site.primary()?;
+        let etcd = &self.site.description.members("etcd")[0];
+        self.on_each("save_records", &[etcd])?;
+        self.on_each("stop_member", &[&first])?;
+        eventually(SETTLING, || {
+            let state = "SELECT sync_state FROM pg_stat_replication";
+            ensure!(self.site.sql(state)? == "quorum", "no standby confirms");
+            Ok(())
+        })?;
+        let promoted = now();
+        eventually(SETTLING, || self.clients.served_since(promoted))?;
+        let (second, timeline) = (self.site.primary()?, effects::timeline(self.site)?);
+        let mut others = self.site.description.members("pg");
+        others.retain(|member| *member != first && *member != second);
+        let third = others.first().context("this needs three members")?;
+        self.on_each("kill_member", &[&second, third])?;
+        self.on_each("restore_records", &[etcd])?;
+        self.on_each("start_member", &[&first])?;
+        eventually(SETTLING, || self.on_each("holds_lock", &[&first]))?;
+        self.on_each("start_member", &[third])?;
+        sleep(ELECTION);
+        self.on_each("start_member", &[&second])?;
         Ok(timeline)
     }
 

@@ -17,9 +17,8 @@ pub(super) const MOUNT: &str = "/etc/patroni";
 pub(super) const FILE: &str = "patroni.yml";
 pub(super) const PATH: &str = "/etc/patroni/patroni.yml";
 
-/// Any other exit code than 0 would cancel the promotion, and an outage is worse than a timeline that may be taken twice.
-const RESERVE_TIMELINE: &str =
-    "sh -c '. /etc/patroni/member.sh; reserve_timeline || echo the timeline could not be reserved'";
+/// Any other exit code than 0 cancels the promotion. Lost commits are worse than an outage, and a timeline that may be taken twice is not.
+const BEFORE_PROMOTION: &str = "sh -c '. /etc/patroni/member.sh; ! is_behind || exit 1; reserve_timeline || echo the timeline could not be reserved'";
 
 /// The label value of the member that holds the lock of its group.
 const LEADS: &str = "primary";
@@ -151,7 +150,7 @@ pub(super) fn configuration(
                 // Without this, a new member waits for a checkpoint that is spread over minutes.
                 seq([map([("checkpoint", "fast")]), map([("max-rate", "100M")])]),
             )
-            .with("pre_promote", RESERVE_TIMELINE)
+            .with("pre_promote", BEFORE_PROMOTION)
             .with("parameters", parameters(servers, &lowering.site))
             .with("pg_hba", seq(access(servers, lowering))),
         )

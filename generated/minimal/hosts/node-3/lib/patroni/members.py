@@ -132,12 +132,17 @@ def can_promote(name: str) -> None:
 
 def promote(name: str) -> None:
     can_promote(name)
-    said = "" if leader(cluster()[1]) else patronictl("failover", "--force", "--candidate", name)
-    for _ in range(90):
-        if shell("sql --command='SELECT pg_is_in_recovery()' || true") == "f":
-            print(f"{name} is the primary now")
-            return
-        time.sleep(1)
+    # Otherwise `is_behind` in member.sh may wait for the lost members.
+    shell("touch /tmp/forced-failover")
+    try:
+        said = "" if leader(cluster()[1]) else patronictl("failover", "--force", "--candidate", name)
+        for _ in range(90):
+            if shell("sql --command='SELECT pg_is_in_recovery()' || true") == "f":
+                print(f"{name} is the primary now")
+                return
+            time.sleep(1)
+    finally:
+        shell("rm -f /tmp/forced-failover")
     sys.exit(f"{said}\n{name} has not become the primary")
 
 

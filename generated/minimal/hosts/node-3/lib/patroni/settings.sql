@@ -22,6 +22,6 @@ SELECT format(CASE WHEN ours.path IS NULL THEN 'setting %s is %s, which is not d
     replace(coalesce(ours.value, 'null'), '''', '''\'''''))
 END
 FROM (SELECT * FROM setting WHERE here) AS ours FULL JOIN (SELECT * FROM setting WHERE NOT here) AS store USING (path)
--- Each promotion writes the last timeline.
-WHERE ours.value IS DISTINCT FROM store.value AND path <> '{last_timeline}'
+-- Each promotion writes these two.
+WHERE ours.value IS DISTINCT FROM store.value AND path NOT IN ('{last_timeline}', '{last_system}')
 ORDER BY path

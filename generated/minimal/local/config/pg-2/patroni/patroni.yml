@@ -64,7 +64,7 @@ postgresql:
   basebackup:
     - checkpoint: fast
     - max-rate: "100M"
-  pre_promote: "sh -c '. /etc/patroni/member.sh; reserve_timeline || echo the timeline could not be reserved'"
+  pre_promote: "sh -c '. /etc/patroni/member.sh; ! is_behind || exit 1; reserve_timeline || echo the timeline could not be reserved'"
   parameters:
     password_encryption: scram-sha-256
     shared_buffers: "512MB"

@@ -81,12 +81,55 @@ remove_placeholders() {
   remove_placeholders || true
 }
 
+# json_number KEY: its value in the JSON on standard input.
+json_number() {
+  sed -nE "s/.*\"$1\": ([0-9]+).*/\\1/p"
+}
+
+# The system identifier of this member's data. A major upgrade changes it, and starts again at timeline 1.
+system_id() {
+  od -An -N8 -tx1 "$data/global/pg_control" | tr -d ' '
+}
+
+# One line for each other member whose server answers.
+timelines_of_others() {
+  curl -fsS --max-time 2 "$rest/cluster" | tr '{' '\n' | sed -nE '/"role": "leader"/d; s/.*"api_url": "([^"]+)".*/\1/p' |
+    while read -r url; do curl -s --max-time 2 "$url" && echo; done | json_number timeline
+}
+
+# Whether another member has a timeline that this one has missed, and so may have acknowledged commits that this one lacks.
+# With quorum commit, Patroni promotes the last primary that it has recorded without a vote, and it records a primary only after its
+# first commits. Without enough answers this fails after five minutes, which allows for a reboot: the others may be lost for good.
+is_behind() {
+  config=$(curl -fsS --max-time 2 "$rest/config") || return
+  own=$(newest_timeline) last=$(printf %s "$config" | json_number last_timeline)
+  [ "${last:-0}" -gt "$own" ] || return
+  printf %s "$config" | grep '"synchronous_mode": "quorum"' | grep -q "\"last_system\": \"$(system_id)\"" || return
+  # A standby of the quorum has won a vote.
+  ! curl -s --max-time 2 "$rest/patroni" | grep -q '"quorum_standby": true' || return
+  echo "this member has missed timeline $last, and waits up to five minutes for the others; if they are lost, touch /tmp/forced-failover"
+  needed=$(printf %s "$config" | json_number synchronous_node_count) deadline=$(($(date +%s) + 300))
+  while [ "$(date +%s)" -lt "$deadline" ] && [ ! -e /tmp/forced-failover ]; do
+    answers=0
+    for timeline in $(timelines_of_others); do
+      [ "$timeline" -le "$own" ] || return 0
+      answers=$((answers + 1))
+    done
+    [ "$answers" -lt "${needed:-1}" ] || return
+    sleep 1
+  done
+  rm -f /tmp/forced-failover
+  echo "too few members have answered: any commits of timeline $last are lost"
+  return 1
+}
+
 # Runs before each promotion. This member may have missed a short-lived primary, so Patroni's store has the last timeline that was taken.
 reserve_timeline() {
   config=$(curl -fsS --max-time 2 "$rest/config") || return
-  last=$(printf %s "$config" | sed -nE 's/.*"last_timeline": ([0-9]+).*/\1/p')
+  last=$(printf %s "$config" | json_number last_timeline)
   skip_timelines "${last:-0}"
   # Patroni hides its variables from the programs that it starts.
   tr '\0' '\n' <"/proc/$PPID/environ" | sed -n 's/[\\"]/\\&/g; s/^PATRONI_RESTAPI_PASSWORD=\(.*\)/user = "patroni:\1"/p' |
-    curl -fsS -o /dev/null --max-time 2 --config - -X PATCH --data "{\"last_timeline\": $(($(newest_timeline) + 1))}" "$rest/config"
+    curl -fsS -o /dev/null --max-time 2 --config - -X PATCH \
+      --data "{\"last_timeline\": $(($(newest_timeline) + 1)), \"last_system\": \"$(system_id)\"}" "$rest/config"
 }
