@@ -32,6 +32,8 @@ if [ ! -e "$released/lurus_yaml.json" ]; then
     source=$(mktemp -d)
     trap 'rm -rf "$source"' EXIT
     git archive $release | tar -xC "$source" --exclude generated
+    # Both need the same format.
+    cp rust-toolchain.toml "$source"
     (cd "$source" && document "$released")
 fi
 document "$work/current"

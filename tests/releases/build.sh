@@ -6,7 +6,8 @@ commit=ca06fb8a
 folder=$(realpath --canonicalize-missing "${CARGO_TARGET_DIR:-target}/released-$commit")
 program=$folder/tests/shop/sequence.rs
 mkdir -p "${program%/*}"
-[ -e "$program" ] || git archive $commit | tar --directory "$folder" --extract
+# Without its pin, no second Rust has to be installed.
+[ -e "$program" ] || git archive $commit | tar --directory "$folder" --extract --exclude rust-toolchain.toml
 # There, the released template is the current one.
 source=$(cat tests/shop/sequence.rs && echo 'use shop as shop_0_6;')
 cmp --quiet - "$program" <<<"$source" || printf '%s\n' "$source" >"$program"

@@ -86,11 +86,13 @@ pub fn read(text: &str) -> Result<Document, Mistake> {
     let mut first: Option<Written> = None;
     loop {
         let (event, span) = reader.next()?;
-        if matches!(event, Event::StreamStart | Event::DocumentEnd) {
+        if matches!(event, Event::StreamStart { .. } | Event::DocumentEnd { .. }) {
             continue;
         }
-        let is_end = matches!(event, Event::StreamEnd);
-        if let Some(root) = first.take_if(|_| is_end || matches!(event, Event::DocumentStart(..))) {
+        let is_end = matches!(event, Event::StreamEnd { .. });
+        if let Some(root) =
+            first.take_if(|_| is_end || matches!(event, Event::DocumentStart { .. }))
+        {
             let next = reader.begin(span);
             let says_something = |line: &str| {
                 let line = line.trim();
@@ -121,7 +123,6 @@ struct Reader<'t> {
 }
 
 impl<'t> Reader<'t> {
-    /// The next event; at the end of the file, its end.
     fn next(&mut self) -> Result<(Event<'t>, Span), Mistake> {
         match self.events.next() {
             Some(Ok(next)) => Ok(next),
@@ -129,7 +130,7 @@ impl<'t> Reader<'t> {
                 let at = error.marker().byte_offset();
                 Err(mistake(at.unwrap_or(self.text.len()), error.info()))
             }
-            None => Ok((Event::StreamEnd, Span::default())),
+            None => Err(mistake(self.text.len(), "the file ends too early")),
         }
     }
 
@@ -140,25 +141,29 @@ impl<'t> Reader<'t> {
             reason = "the parser may come to know more events; none of them is a value"
         )]
         let (value, anchor) = match event {
-            Event::Scalar(text, style, anchor, tag) => {
+            Event::Scalar {
+                value: text,
+                style,
+                anchor_id,
+                tag,
+                ..
+            } => {
                 let scalar = Scalar {
                     text: text.into_owned(),
                     // A tag says of what type it is, and every type is text here.
-                    plain: style == ScalarStyle::Plain && tag.is_none(),
+                    plain: matches!(style, ScalarStyle::Plain { .. }) && tag.is_none(),
                     notation: match style {
+                        ScalarStyle::SingleQuoted { .. } => Notation::Single,
+                        ScalarStyle::DoubleQuoted { .. } => Notation::Double,
                         // Of a block, the source begins with its first sign.
-                        ScalarStyle::Plain | ScalarStyle::Literal | ScalarStyle::Folded => {
-                            Notation::Bare
-                        }
-                        ScalarStyle::SingleQuoted => Notation::Single,
-                        ScalarStyle::DoubleQuoted => Notation::Double,
+                        _ => Notation::Bare,
                     },
                 };
-                (Value::Text(scalar), anchor)
+                (Value::Text(scalar), anchor_id)
             }
-            Event::SequenceStart(_, anchor, _) => (self.items()?, anchor),
-            Event::MappingStart(_, anchor, _) => (self.entries()?, anchor),
-            Event::Alias(anchor) => return self.copy(anchor, span),
+            Event::SequenceStart { anchor_id, .. } => (self.items()?, anchor_id),
+            Event::MappingStart { anchor_id, .. } => (self.entries()?, anchor_id),
+            Event::Alias { anchor_id, .. } => return self.copy(anchor_id, span),
             _ => return Err(self.mistake(span, "a value is missing here")),
         };
         let end = span.byte_range().map_or(begin, |range| range.end);
@@ -190,7 +195,7 @@ impl<'t> Reader<'t> {
         let mut items = Vec::new();
         loop {
             match self.next()? {
-                (Event::SequenceEnd, _) => return Ok(Value::Seq(items)),
+                (Event::SequenceEnd { .. }, _) => return Ok(Value::Seq(items)),
                 (event, span) => items.push(self.value(event, span)?),
             }
         }
@@ -201,7 +206,7 @@ impl<'t> Reader<'t> {
         let mut merged: Vec<(Written, Written)> = Vec::new();
         loop {
             let key = match self.next()? {
-                (Event::MappingEnd, _) => break,
+                (Event::MappingEnd { .. }, _) => break,
                 (event, span) => self.value(event, span)?,
             };
             let Value::Text(name) = &key.value else {

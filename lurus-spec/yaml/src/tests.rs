@@ -22,7 +22,7 @@ fn read_yaml(text: &str) -> Value {
     let options = serde_yaml::options! {
         strict_booleans: true,
         leading_zero_numbers_as_strings: true,
-        underscored_numbers_as_strings: true,
+        allow_numeric_underscores: false,
     };
     serde_yaml::from_str_with_options(text, options)
         .unwrap_or_else(|error| panic!("{error}\nin:\n{text}"))

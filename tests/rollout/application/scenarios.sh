@@ -5,7 +5,7 @@
 application=$PWD/tests/rollout/application
 tools=$(realpath --canonicalize-missing "${CARGO_TARGET_DIR:-target}/drivers")
 # The old versions are deliberate: Ubuntu 22.04 has libpq 14, and these Node.js drivers cannot verify an IP address.
-from_conda=(python=3.12 pip libpq=14.23 nodejs=22 docker-compose=5)
+from_conda=(python=3.12 pip libpq=14.23 nodejs=26 docker-compose=5)
 from_pip=(psycopg==3.2.9 redis==6.4.0)
 from_npm=(pg@8.16.3 pg-connection-string@2.9.1 postgres@3.4.7 ioredis@5.11.1 nats@2.29.3 @nats-io/transport-node@3.4.0)
 nats_image=$(sed -n 's/^nats = "\(.*\)"/\1/p' spec/images.toml)

@@ -38,6 +38,10 @@ pub(crate) async fn run(
 ) -> Result<()> {
     let mut roots = RootCertStore::empty();
     roots.add(CertificateDer::from_pem_file(certificate)?)?;
+    #[expect(
+        deprecated,
+        reason = "ring builds faster than AWS-LC, and test clients need no post-quantum key exchange"
+    )]
     let config = ClientConfig::builder().with_root_certificates(roots);
     let tls = TlsConnector::from(Arc::new(config.with_no_client_auth()));
     let mut users = JoinSet::new();

@@ -69,6 +69,10 @@ impl Authority {
         for certificate in CertificateDer::pem_slice_iter(pem) {
             roots.add(certificate.context("a certificate cannot be read")?)?;
         }
+        #[expect(
+            deprecated,
+            reason = "ring builds faster than AWS-LC, and test clients need no post-quantum key exchange"
+        )]
         let config = ClientConfig::builder()
             .with_root_certificates(roots)
             .with_no_client_auth();

@@ -24,7 +24,7 @@ workflow:
     on_new_commit: none
 
 default:
-  image: rust:1.95.0
+  image: rust:1.100.1
   cache:
     key: lurus
     paths: [.cargo-home/registry, target]

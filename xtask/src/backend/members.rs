@@ -21,7 +21,7 @@ impl RestartSteps<'_> {
     /// have changed its data by then.
     pub(crate) fn roll_back(&self, one: &Restart<'_>) -> Option<Step> {
         let runtime = self.runtime;
-        let revert = Some(runtime.revert(one)).filter(|_| one.is_release());
+        let revert = one.is_release().then(|| runtime.revert(one));
         let revert = revert.filter(|lines| !lines.is_empty())?;
         let (target, plan, down) = (runtime.target(), runtime.plan(), runtime.down_hosts());
         // It is serving again if only another instance of its batch has failed.

@@ -145,7 +145,7 @@ impl Catalogue {
             let (before, from) = rest.split_at(begin);
             // A tab sorts before every character of a name.
             let known = &from.as_bytes()[..from.len().min(name.len() + 1)];
-            match name.bytes().chain([b'\t']).cmp(known.iter().copied()) {
+            match name.bytes().chain(*b"\t").cmp(known.iter().copied()) {
                 Ordering::Less => rest = before,
                 Ordering::Greater => rest = from.split_once('\n').map_or("", |(_, after)| after),
                 Ordering::Equal => {

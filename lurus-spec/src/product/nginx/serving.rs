@@ -116,7 +116,11 @@ pub(super) fn probes(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<ClientProbe>
         .protocol
         .then_some("--haproxy-protocol");
     // The firewall would keep the other hosts from the virtual IP.
-    let floating = Some(lowering.floating(name)).filter(|_| nginx.meta.open_to.is_empty());
+    let floating = nginx
+        .meta
+        .open_to
+        .is_empty()
+        .then(|| lowering.floating(name));
     let mut probes = Vec::new();
     let hosts = nginx.virtual_hosts.iter().map(|set| &set.value);
     for host in hosts.filter(|host| host.maintenance.is_none()) {

@@ -143,7 +143,7 @@ impl OnDisk {
             let found = if entry.file_type().is_dir() {
                 Found::Folder
             } else if entry.file_type().is_file() && to_read.contains(path) {
-                let metadata = entry.metadata().map_err(io::Error::from)?;
+                let metadata = fs::symlink_metadata(entry.path())?;
                 Found::File {
                     content: fs::read(entry.path())?,
                     executable: metadata.permissions().mode() & 0o100 != 0,

@@ -221,8 +221,9 @@ impl Lock {
                 continue;
             }
             let now = self.dir.as_std_path().join(path);
-            let carried = fs::symlink_metadata(&now)
-                .is_ok_and(|new| entry.metadata().is_ok_and(|old| same_inode(&old, &new)));
+            let carried = fs::symlink_metadata(&now).is_ok_and(|new| {
+                fs::symlink_metadata(entry.path()).is_ok_and(|old| same_inode(&old, &new))
+            });
             if !ours.contains(path) && !carried {
                 fs::create_dir_all(now.parent().unwrap_or(self.dir.as_std_path()))?;
                 fs::rename(entry.path(), &now)?;
