@@ -15,11 +15,16 @@ const MEMBER: &str =
 const CONFIG: &str = r#"{"synchronous_mode": "quorum", "synchronous_node_count": 2, "last_timeline": 6, "last_system": "3132333435363738"}"#;
 const FORMER_PRIMARY: &str = r#"{"role": "replica", "timeline": 5}"#;
 
-/// Each address is a file, and each `sleep` takes half a minute. With `FORCED`, an operator then does what the log advises.
+/// Each address is a file, which answers after `LATENCY` seconds, and each `sleep` takes half a minute. With `FORCED`, an operator
+/// then does what the log advises.
 const SCRIPT: &str = r#"
 . ./member.sh
 data=. seconds=0
-curl() { for url; do :; done; cat "$url" 2>/dev/null; }
+curl() {
+  until [ "$1" = --max-time ]; do shift; done
+  [ "${LATENCY:-0}" -le "$2" ] || return 28
+  cat "$3" 2>/dev/null
+}
 date() { echo $seconds; }
 sleep() {
   seconds=$((seconds + 30))
@@ -92,6 +97,19 @@ fn a_forced_failover_ends_the_wait() {
 }
 
 #[test]
+fn a_slow_patroni_does_not_skip_the_check() {
+    for (latency, timeline, expected) in [
+        ("5", ": 5", "promotes after 0 s"),
+        ("5", ": 6", "promotes after 300 s"),
+        ("60", ": 6", "declines after 0 s"),
+    ] {
+        let slow = member(&CONFIG.replace(": 6", timeline), FORMER_PRIMARY, &[]);
+        let decision = printed(shell(&slow, "decide.sh").env("LATENCY", latency));
+        assert_eq!(decision, expected, "{latency} s, last timeline{timeline}");
+    }
+}
+
+#[test]
 fn no_other_promotion_waits_or_is_declined() {
     let elected = r#"{"role": "replica", "quorum_standby": true, "timeline": 5}"#;
     for (case, config, own) in [
@@ -99,7 +117,7 @@ fn no_other_promotion_waits_or_is_declined() {
         ("none missed", CONFIG.replace(": 6", ": 5"), FORMER_PRIMARY),
         ("upgraded", CONFIG.replace("3132", "0000"), FORMER_PRIMARY),
         ("no quorum", CONFIG.replace("quorum", "on"), FORMER_PRIMARY),
-        ("no answer", String::new(), FORMER_PRIMARY),
+        ("no settings", String::new(), FORMER_PRIMARY),
     ] {
         assert_eq!(decision(&config, own, &[6]), "promotes after 0 s", "{case}");
     }

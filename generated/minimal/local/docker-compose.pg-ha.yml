@@ -413,7 +413,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-1
-      lurus.config: "7d41726bd34018f0"
+      lurus.config: "a00c873d58ee16b6"
   pg-2:
     image: "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1"
     pull_policy: never
@@ -491,7 +491,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-2
-      lurus.config: "87ee6d0a83748f33"
+      lurus.config: "afe9431546e4e627"
   pg-3:
     image: "ghcr.io/lurus/patroni:4.1.5-pg16-backrest2.60.1"
     pull_policy: never
@@ -569,7 +569,7 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-3
-      lurus.config: "555c37202054ccf0"
+      lurus.config: "d7465cff43225752"
   pg-exporter-1:
     image: "quay.io/prometheuscommunity/postgres-exporter:v0.20.1"
     command:

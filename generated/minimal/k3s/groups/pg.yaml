@@ -152,7 +152,7 @@ spec:
         app.kubernetes.io/managed-by: lurus
         lurus/scope: minimal-pg
       annotations:
-        lurus/config: "2f0d1f5b5057e421"
+        lurus/config: "6c3eb438d99039f5"
         lurus/recipe: "3b2c32526bf86365"
     spec:
       serviceAccountName: pg

@@ -101,7 +101,8 @@ timelines_of_others() {
 # With quorum commit, Patroni promotes the last primary that it has recorded without a vote, and it records a primary only after its
 # first commits. Without enough answers this fails after five minutes, which allows for a reboot: the others may be lost for good.
 is_behind() {
-  config=$(curl -fsS --max-time 2 "$rest/config") || return
+  # An overloaded Patroni answers late. After a timeout, which is status 28, this member leaves the promotion to the next election.
+  config=$(curl -fsS --max-time 20 "$rest/config") || { [ $? = 28 ]; return; }
   own=$(newest_timeline) last=$(printf %s "$config" | json_number last_timeline)
   [ "${last:-0}" -gt "$own" ] || return
   printf %s "$config" | grep '"synchronous_mode": "quorum"' | grep -q "\"last_system\": \"$(system_id)\"" || return
