@@ -11,7 +11,7 @@ from reader.site import Site
 
 Claim = dict[str, Any]
 
-# The compiler's sums are upper bounds, and the reader's times lower ones. docs/failover.md states how far apart they may be.
+# The compiler's sums are upper bounds, and the reader's times lower ones. README.md states how far apart they may be.
 MARGIN = 10
 
 

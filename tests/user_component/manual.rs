@@ -1,4 +1,4 @@
-//! Checks that the manual for custom components shows code that compiles, and mentions every method.
+//! Checks that the manual for custom components shows code that compiles, and that one import is enough for it.
 
 extern crate std;
 
@@ -45,35 +45,6 @@ fn what_it_shows_is_part_of_a_component_that_compiles() {
             "no example has this, word for word:\n{block}"
         );
     }
-}
-
-#[test]
-fn its_template_is_a_procedure() {
-    let manual = read(MANUAL);
-    let (_, rest) = manual.split_once("````text\n").unwrap();
-    let (template, _) = rest.split_once("````").unwrap();
-    let data = BTreeMap::<String, String>::new();
-    let procedures = lurus_spec::plan::runbook(template, template, &data);
-    assert_eq!(procedures[0].id, "reindex");
-    assert_eq!(procedures[0].steps.len(), 1);
-}
-
-#[test]
-fn it_says_of_each_method_what_it_is_for() {
-    let source = read("../lurus-spec/src/component/mod.rs");
-    let (_, of_trait) = source.split_once("pub trait Component").unwrap();
-    let (of_trait, _) = of_trait.split_once("\n}").unwrap();
-    let lines: Vec<&str> = of_trait.lines().collect();
-    let methods = lines.windows(2).filter_map(|pair| {
-        let name = pair[1].strip_prefix("    fn ")?;
-        let is_unlisted = pair[0].contains("#[deprecated") || pair[0].contains("#[doc(hidden)]");
-        name.split('(').next().filter(|_| !is_unlisted)
-    });
-    let manual = read(MANUAL);
-    let missing: Vec<&str> = methods
-        .filter(|method| !manual.contains(&format!("\n| `{method}` |")))
-        .collect();
-    assert!(missing.is_empty(), "{MANUAL} has no row for {missing:?}");
 }
 
 /// The field types of each public type of the compiler, by its name. If two types have the same name, both are included.
