@@ -126,7 +126,7 @@ impl Component for ObjectStore {
         let (port, origin) = self.port_or_default().into_parts();
         let servers = Group {
             peer_ports: vec![CLIENT.into()],
-            // It takes a name without a dot for one that it has to look up in a catalogue of its own.
+            // The program looks a name without a dot up in its own catalogue, so it needs full names.
             full_names: true,
             ..Group::new(
                 name.clone(),
