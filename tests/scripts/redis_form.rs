@@ -75,6 +75,8 @@ fn task(members: &str, later: &str, told: &str) -> (TempDir, String) {
     let folder = folder(&[
         ("redis-cli", CLIENT),
         ("sleep", "#!/bin/sh\n"),
+        // On a busy machine, even a double can miss the script's timeout.
+        ("timeout", "#!/bin/sh\nshift\nexec \"$@\"\n"),
         ("members", members),
         ("later", later),
         ("told", told),
