@@ -172,6 +172,9 @@ pub fn manual(_: TokenStream, item: TokenStream) -> TokenStream {
 /// - An image is not in `images.toml`, a route names no port, or a `no_std` description calls `std`.
 /// - One chain of calls sets `on`, `network`, `stack`, `image` or `memory` twice.
 /// - The cluster that a setter returns is discarded.
+///
+/// In a chain of calls that begins with a constructor, any method named `on`, `network` or `image` counts as one that takes a host, a
+/// network or an image. If a method of your own has such a name, pass its string in a variable.
 #[proc_macro_attribute]
 pub fn description(arguments: TokenStream, item: TokenStream) -> TokenStream {
     description::check(&arguments.into(), item.into(), lacks_std()).into()

@@ -62,12 +62,27 @@ fn the_rules_are_fresh() {
     assert_fresh("rules.md", "the texts of the rules", &body);
 }
 
-/// The section of the crate's documentation that describes the files, as Markdown.
-fn inventory_format() -> String {
-    let source = fs::read_to_string(format!("{INVENTORY}/lib.rs")).unwrap();
+/// The documentation of a module, as Markdown.
+fn module_docs(path: &str) -> String {
+    let source = fs::read_to_string(path).unwrap();
     let docs = source.lines().map_while(|line| line.strip_prefix("//!"));
+    let lines = docs.map(|line| line.strip_prefix(' ').unwrap_or(line));
+    Vec::from_iter(lines).join("\n")
+}
+
+#[test]
+fn the_fields_of_diff_are_fresh() {
+    let source = "xtask/src/changes/report/json.rs";
+    let fields = module_docs(&format!("../{source}"));
+    let body = format!("# The JSON of `diff`\n\n{fields}\n");
+    assert_fresh("diff-json.md", source, &body);
+}
+
+/// The section of the crate's documentation that describes the files.
+fn inventory_format() -> String {
+    let docs = module_docs(&format!("{INVENTORY}/lib.rs"));
     let section: Vec<&str> = docs
-        .map(|line| line.strip_prefix(' ').unwrap_or(line))
+        .lines()
         .skip_while(|line| *line != "# The files")
         .skip(1)
         .take_while(|line| *line != "# What is checked here")

@@ -72,6 +72,9 @@
 //! | `ssh_port` | no | the port of sshd, which the firewall opens instead of 22 |
 //! | `open_ports` | no | ports of programs outside the cluster, which the firewall opens to everybody |
 //!
+//! The order of the hosts decides which of them are the cluster's time servers: the first five hosts, and the first host in each of the
+//! first five zones.
+//!
 //! ## `[registry]`
 //!
 //! | key | required | value |

@@ -467,6 +467,8 @@ impl Cluster {
 
     /// Sends the logs of members to the journal of their host, which keeps at most this much: `.journal("2GiB")`. They then outlive
     /// releases and reboots, and `cargo xtask logs --since` reads them. It applies on `hosts`.
+    /// The limit applies to the host's whole journal, so a service that logs each request shortens the history of all members. The Unix
+    /// groups `adm` and `systemd-journal` can read the journal. When a member moves, its earlier log stays on the former host.
     ///
     /// Default: a log is deleted with its container. Adding or removing this line recreates every member; another size restarts none.
     #[must_use]

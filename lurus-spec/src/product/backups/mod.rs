@@ -122,6 +122,14 @@ pub struct Backups {
     #[option(default_value = "1m", cost = "reload")]
     archives: Option<Setting<Duration>>,
     /// When restore tests run. Each restores the newest backup to a scratch directory, starts a server on it, reads it and deletes it.
+    ///
+    /// A test compares the data with checksums that were computed on the live server. For PostgreSQL, it verifies each file and page, and
+    /// reads every row, but does not compare indexes with tables, or Citus groups with each other. For Redis, it verifies each snapshot,
+    /// and the number of keys that do not expire.
+    ///
+    /// For NATS, it verifies each message, and counts a stream's messages unless they have their own TTL. For ClickHouse, it verifies each
+    /// row, except for `AggregateFunction` and `Object` columns. If another ClickHouse version made the backup, or one before 23, it only
+    /// counts the rows.
     #[option(
         default_value = "sunday 05:00",
         cost = "procedure",
@@ -171,6 +179,9 @@ pub struct Backups {
     offsite_months: Option<Setting<u32>>,
     /// The bucket that `.s3(…)` named before the change to `.offsite(…)`. The repository imports its backups, and only reads there.
     /// Remove this once `status` says so.
+    ///
+    /// Rename `.s3(…)` to this and add `.offsite(…)` with a new bucket in the same rollout, or the old backups cannot be imported.
+    /// Point-in-time recovery then has no gap. You can delete the old bucket once you have rolled out without this option.
     #[option(
         default = "none",
         cost = "recreate",

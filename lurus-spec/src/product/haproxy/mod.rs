@@ -59,10 +59,16 @@ pub use redis::Led;
 pub struct HaProxy {
     pub(super) meta: Meta,
     /// The PostgreSQL cluster to which HAProxy routes clients.
+    ///
+    /// If the primary accepts the health check's connection but does not answer, it may only be busy. HAProxy then keeps routing to it for
+    /// another 30 s, or until another member becomes the primary.
     #[option(default = "none", cost = "reload", manual, call = ".postgres(&pg)")]
     pub(super) postgres: Option<Setting<PostgresRef>>,
     /// An endpoint of another component, and the HAProxy port for it. HAProxy routes clients of this port to any healthy
     /// member. Give clients the reference's `url` or `port`.
+    ///
+    /// If all members fail their checks, HAProxy routes to any member that accepts connections, and the alert still fires. Once a member
+    /// has passed its checks for 10 s, HAProxy closes the connections to those that still fail. The same holds for `.nats(…)`.
     #[option(
         each = "balances",
         default = "none",

@@ -189,6 +189,10 @@ pub struct Nginx {
     compress: Option<Setting<bool>>,
     /// Whether it buffers slow uploads and downloads on the host's disk, so that their size does not matter.
     /// A platform's own edge streams them instead.
+    ///
+    /// On disk, Nginx buffers up to 1 GiB of each response, and stops buffering when the disk is 90 % full and has less than 10 GiB free.
+    /// In memory, it buffers at most 32 MiB of a response, and stops buffering responses when half of the 256 MiB is used. Either way, it
+    /// resumes an hour after enough space has become free.
     #[option(
         default = "in 256MiB of its memory",
         cost = "recreate",
@@ -198,6 +202,8 @@ pub struct Nginx {
     )]
     buffer_on_disk: Option<Setting<bool>>,
     /// Size limit of each instance's access log. At the limit, its older half is deleted. `0B` turns it off.
+    ///
+    /// Without `.buffer_on_disk()`, the log is in memory, and lost at a restart.
     #[option(
         default = "256MiB with `.buffer_on_disk()`, otherwise a sixteenth of the memory for bodies (16MiB)",
         cost = "reload",

@@ -52,6 +52,9 @@ pub struct Prometheus {
     alertmanager: Option<Setting<AlertmanagerRef>>,
     /// Federation: another Prometheus whose aggregates (`job:…`) this one scrapes. It then scrapes
     /// nothing else.
+    ///
+    /// On the same host as the other one, it needs another `.port(…)`. Grafana gets it as a further datasource, which only your own
+    /// dashboards can use, because the generated ones need the series that it lacks.
     #[option(
         default = "none",
         cost = "reload",

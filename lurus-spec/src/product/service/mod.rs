@@ -230,7 +230,13 @@ pub struct Service {
     #[option(default = "both", cost = "nothing", plain, values(RedisClient))]
     speaks: Option<Setting<RedisClient>>,
     /// The check that shows whether an instance can serve requests. On hosts, a rollout waits for it before it replaces the next instance.
-    /// Behind Caddy, and where the platform routes requests, an instance that fails it gets none; it is not restarted.
+    /// Nginx, Caddy and a platform that routes requests avoid an instance that fails it. That instance is not restarted.
+    ///
+    /// Instances whose checks time out may just be busy, so Nginx ejects them only if they do not outnumber the ready ones.
+    ///
+    /// Repeated failures of users' requests eject an instance for 10 s, unless it is the last one, in three cases: Nginx has kept the
+    /// instance although its checks time out; Caddy is older than 2.11.4; or Caddy routes to a service that runs on other hosts and has no
+    /// readiness check.
     #[option(
         default = "a connection to its first port",
         cost = "recreate",

@@ -1,4 +1,23 @@
-//! Prints the report as one line of JSON, with nothing cut. `docs/review.md` has the fields, which only ever grow.
+//! `diff --message-format json` prints the report as one line of JSON, with nothing cut.
+//!
+//! Later releases may add fields and reword sentences. A missing value is `null`.
+//!
+//! | field | holds |
+//! |---|---|
+//! | `base` | the value of `--base` |
+//! | `clusters[]` | each cluster whose files change, with `name`, `renamed_from` and `state`. The state is `changed`, `added`, `removed`, or `unknown` if the base records no settings |
+//! | `clusters[].guarantees[]` | `subject`, `kind`, `old`, `new`, `weakens`, and `title` if the guarantee records a new compiler warning |
+//! | `clusters[].felt[]` | the sentences of "What users will feel", which may be empty; `null` if the cluster is new, or lacks the target `hosts` |
+//! | `clusters[].guarantees_compared` | `false` if the base has no `guarantees.txt` for this cluster |
+//! | `clusters[].settings[]` | `kind` (`cluster`, `component`, `host`, `image`, `network`), `name`, `option`, `old`, `new`, `file`, `line`, `note` |
+//! | `clusters[].files` | the number of changed files of each target, and of the `runbook` |
+//! | `clusters[].unexplained[]` | the paths of the files that no setting explains |
+//! | `dangers[]` | `cluster`, `text`, `allowed`, `reason`, `advice`, and an `obstacle` if consent is not enough |
+//! | `other_consents[]`, `sealed_secrets[]`, `kubernetes_secrets[]`, `clusters[].irreversible[]` | sentences; `irreversible` lists changes that a revert does not undo |
+//! | `configuration[]` | `class` (`own` for your files, `configuration`, or `program` for Lurus's scripts), `file`, `action` (`added`, `changed`, `removed`), `members` by cluster, `path` of the first member's file, and `varies`, which is true if the changed lines contain each member's own name or address |
+//! | `configuration[].hunks[]` | `lines` as in a unified diff, and `within`, the section of the file that contains them |
+//! | `steps[]` | the costs of the change, each with `place`, `cost`, `text` |
+//! | `order` | the order in which to update the hosts, as text |
 
 use anstream::adapter::strip_str;
 use lurus_spec::record::Change;
