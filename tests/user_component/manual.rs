@@ -47,6 +47,17 @@ fn what_it_shows_is_part_of_a_component_that_compiles() {
     }
 }
 
+#[test]
+fn its_template_is_a_procedure() {
+    let manual = read(MANUAL);
+    let (_, rest) = manual.split_once("````text\n").unwrap();
+    let (template, _) = rest.split_once("````").unwrap();
+    let data = BTreeMap::<String, String>::new();
+    let procedures = lurus_spec::plan::runbook(template, template, &data);
+    assert_eq!(procedures[0].id, "reindex");
+    assert_eq!(procedures[0].steps.len(), 1);
+}
+
 /// The field types of each public type of the compiler, by its name. If two types have the same name, both are included.
 fn fields() -> BTreeMap<String, BTreeSet<String>> {
     let mut fields: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
