@@ -26,8 +26,9 @@ writing() { write_to shop "host=$(seq -s , -f 10.0.0.1%g "${#hosts[@]}") port=50
 containers() { for host in "${hosts[@]}"; do on "$host" sh -c 'docker ps --quiet | xargs docker inspect --format "{{.Name}} {{.State.StartedAt}}"'; done; }
 
 # get NUMBER PATH: the status with which the edge of a host answers. Without a CA, its certificate is self-signed.
+# Over HTTP/2, curl 7.88 does not repeat a request that a reloading Nginx asks it to repeat.
 get() {
-    "${laptop[@]}" curl --silent --show-error --insecure --max-time 30 --noproxy '*' --output /dev/null --write-out '%{http_code}\n' \
+    "${laptop[@]}" curl --http1.1 --silent --show-error --insecure --max-time 30 --noproxy '*' --output /dev/null --write-out '%{http_code}\n' \
         --resolve "shop.example.com:443:10.0.0.1$1" "https://shop.example.com$2" || true
 }
 
