@@ -2,6 +2,7 @@
 # Deploys the template to Kubernetes with `kubectl` alone, from a fresh clone, and changes it while clients write and send requests
 # through the real Traefik. Only `commands` and `handover` let Lurus change anything. `hosts.sh` describes the arguments, and `nodes.sh`
 # what it needs. The test stands in for the provisioner of volumes and for cert-manager.
+# With UPGRADE=kubectl or UPGRADE=rollout, the last release starts the cluster, and that tool upgrades it as the manual says.
 # shellcheck disable=SC2016,SC2034
 set -euo pipefail
 cd "$(dirname "$0")/../.."
@@ -15,10 +16,15 @@ scenarios=(platform first_start reverted changes failed_migration staging comman
 program=shop-edited package=tests/shop
 export KUBECONFIG=$work/kubeconfig
 site=https://shop.example.com
+if [ -n "${UPGRADE:-}" ]; then scenarios=(platform first_start upgrade); fi
 
 programs() {
     get_programs shop shop-edited
     install_doubles
+    if [ -n "${UPGRADE:-}" ]; then
+        install "$(tests/releases/build.sh)/shop-edited" "$work/bin/released"
+        program=released
+    fi
 }
 
 kube() { kubectl -n lurus-shop "$@"; }
@@ -145,7 +151,8 @@ first_start() {
     kube create secret tls certificate-web --cert "$work/site.crt" --key "$work/site.key" --dry-run=client -o yaml | kube apply -f -
     released
     eventually prints "release 1, migrations {1}" request $site
-    expect 1 kube exec deployment/web -c web -- cat /var/lib/postgresql/setup
+    # The last release runs no setup command.
+    [ -n "${UPGRADE:-}" ] || expect 1 kube exec deployment/web -c web -- cat /var/lib/postgresql/setup
     expect "301 $site/" request --write-out '%{http_code} %{redirect_url}' http://shop.example.com/
     expect "vary: Accept-Encoding" request --compressed --include $site
     # HTTP/2 would refuse this cipher by itself.
@@ -153,6 +160,33 @@ first_start() {
     # The names of other tenants keep Traefik's defaults.
     expect 404 request --insecure --http1.1 --tls-max 1.2 --ciphers ECDHE-RSA-AES128-SHA https://other.example.com
     kube rollout status --timeout=15m statefulset
+}
+
+upgrade_by_kubectl() {
+    lurus secrets shop --yaml | kubectl apply --server-side -f -
+    apply shop
+    kube rollout status --timeout=15m deployment,statefulset
+}
+
+upgrade_by_rollout() { lurus rollout shop --on k3s --yes; }
+
+upgrade() {
+    local before
+    kept_data() { kube get pvc -o 'jsonpath={.items[*].metadata.uid}' && grep '^PG_APP_PASSWORD=' "$work/generated/shop/.env"; }
+    before=$(kept_data)
+    # `rollout` takes over from `kubectl` in this way.
+    [ "$UPGRADE" = kubectl ] || kubectl apply -k "$work/generated/shop/k3s" >/dev/null
+    program=shop-edited
+    lurus secrets shop --ignore-unreachable >/dev/null
+    git -C "$work" add secrets/shop.fingerprint
+    describe
+    under_load "upgrade_by_$UPGRADE"
+    echo "longest pause of writes: $(pause)"
+    count_writes
+    [ "$(kept_data)" = "$before" ] || fail "a volume claim or the password has changed"
+    expect 1 kube exec deployment/web -c web -- cat /var/lib/postgresql/setup
+    eventually lurus status shop --on k3s
+    lurus backup shop --on k3s --test
 }
 
 migration() { kube get configmap web.migration -o 'jsonpath=job/{.metadata.annotations.current-job}'; }
