@@ -98,14 +98,25 @@ impl Template<'_> {
             map([("name", name)]).with(kind, content)
         };
         let config = self.directories.iter().zip(0..).map(|(directory, number)| {
-            let items = directory.items.iter();
-            let items = items.map(|(path, key)| map([("key", key), ("path", path)]));
-            let name = match self.is_migration {
-                true => super::migration::name(workload),
-                false => self.config_name(number),
+            let source = |name: String, has: &dyn Fn(&String) -> bool| {
+                let items = directory.items.iter().filter(|(_, key)| has(key));
+                let items = items.map(|(path, key)| map([("key", key), ("path", path)]));
+                map([("name", name)]).with("items", seq(items))
             };
-            let files = map([("name", name)]).with("items", seq(items));
-            volume(format!("config-{number}"), "configMap", files)
+            let name = format!("config-{number}");
+            if self.is_migration {
+                let files = source(super::migration::name(workload), &|_| true);
+                return volume(name, "configMap", files);
+            }
+            let parts = self.config_parts(number).into_iter();
+            let mut sources: Vec<Node> = parts
+                .map(|(part, data)| source(part, &|key| data.contains_key(key)))
+                .collect();
+            if sources.len() == 1 {
+                return volume(name, "configMap", sources.remove(0));
+            }
+            let sources = sources.into_iter().map(|files| map([("configMap", files)]));
+            volume(name, "projected", map([("sources", seq(sources))]))
         });
         let in_memory = |name: String, limit: Size| {
             let medium = map([("medium", "Memory")]).with("sizeLimit", bytes(limit));

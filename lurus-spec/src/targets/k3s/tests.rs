@@ -538,3 +538,48 @@ fn directories_that_kubectl_cannot_apply_together_get_a_config_map_each() {
         assert_eq!(mounted, objects);
     }
 }
+
+#[test]
+fn a_directory_that_kubectl_cannot_apply_at_once_is_mounted_from_several_config_maps() {
+    // 180,000 bytes in all, and twice as many in JSON.
+    let file = |name| ConfigFile::new(name, Body::Verbatim("\"\n".repeat(30_000)), Cost::Nothing);
+    let plan = changed(|web| {
+        web.config = vec![ConfigDir {
+            mount: "/one".parse().unwrap(),
+            files: vec![file("a"), file("b"), file("c")],
+        }];
+    });
+    let files = K3s.render(&plan);
+    let objects = |path| -> Vec<serde_json::Value> {
+        let text = &files.get(&TreePath::new(path).unwrap()).unwrap().text;
+        let documents = text.split("\n---\n");
+        documents
+            .map(|text| serde_yaml::from_str(text).unwrap())
+            .collect()
+    };
+    let maps = objects("configmaps/web.yaml");
+    assert!(maps.iter().all(|map| map.to_string().len() < 256 * 1024));
+
+    let group = objects("groups/web.yaml");
+    let sources = "/spec/template/spec/volumes/0/projected/sources";
+    let sources = group
+        .iter()
+        .find_map(|object| object.pointer(sources))
+        .unwrap();
+    let mut mounted = Vec::new();
+    for source in sources.as_array().unwrap() {
+        let source = &source["configMap"];
+        let map = maps
+            .iter()
+            .find(|map| map["metadata"]["name"] == source["name"])
+            .unwrap();
+        for item in source["items"].as_array().unwrap() {
+            assert!(
+                map["data"][item["key"].as_str().unwrap()].is_string(),
+                "{item}"
+            );
+            mounted.push(item["path"].as_str().unwrap());
+        }
+    }
+    assert_eq!(mounted, ["a", "b", "c"]);
+}
