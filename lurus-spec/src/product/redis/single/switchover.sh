@@ -32,6 +32,8 @@ waits() {
   done
 }
 has_replica() { replication | grep -q '^slave[0-9].*state=online'; }
+# A dead replica keeps its last link status, but has further flags.
+is_known() { sentinel replicas | awk 'key == "flags" { up = $0 == "slave" } up && key == "master-link-status" && $0 == "ok" { found = 1 } { key = $0 } END { exit !found }'; }
 caught_up() { replication | awk -F ,offset= -v offset="$offset" '/^slave[0-9].*state=online/ && $2 + 0 < offset { exit 1 }'; }
 is_accepted() { sentinel failover 2>&1 | grep -qE '^OK|INPROG'; }
 has_moved() { new=$(master) && [ -n "$new" ] && [ "$new" != "$old" ]; }
@@ -39,6 +41,8 @@ has_moved() { new=$(master) && [ -n "$new" ] && [ "$new" != "$old" ]; }
 waits 30 'none is online' has_replica
 old=$(master)
 [ -n "$old" ] || { echo 'no replica has taken over: Sentinel does not answer' >&2; exit 1; }
+# Sentinel looks for new replicas only every 10 s.
+waits 30 'Sentinel knows none' is_known
 # Writes that this server acknowledged after the promotion would be lost.
 trap 'server client unpause >/dev/null' EXIT
 server client pause 60000 write >/dev/null
