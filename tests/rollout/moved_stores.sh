@@ -163,6 +163,9 @@ more_and_fewer() {
     boot 5 6
     describe NODES="1 4 3 5 6"
     rolled_out
+    # Left to itself, Sentinel would now pass the master role between the two that leave.
+    says OK member cache-4 "CONFIG SET replica-priority 1"
+    says OK member cache-5 "CONFIG SET replica-priority 1"
     describe NODES="1 4 3"
     rolled_out
 }

@@ -148,3 +148,12 @@ expect slave with second server "$old" role
 (($(with second server "$new" get counter) >= $(grep -E '^[0-9]+$' counted | tail -n 1))) || fail 'an acknowledged write is lost'
 with second sh "$old/switchover.sh" || fail 'a switchover fails on a replica'
 expect master with second server "$new" role
+
+echo 'A switchover passes over a server that leaves, although Sentinel prefers it' >&2
+leaving=$old staying=$((6 - old - new))
+for member in $leaving $staying; do in_sync "$member" second; done
+with second server "$leaving" config set replica-priority 1 >/dev/null
+soon $'slave-priority\n1\n' sentinel "$new" sentinel replicas cache
+sed -i "s/10.0.1.11 10.0.1.12 10.0.1.13/10.0.1.1$new 10.0.1.1$staying/" "$new/switchover.sh"
+expect "10.0.1.1$staying is the master now" with second sh "$new/switchover.sh"
+[[ $(with second server "$leaving" config get replica-priority) == *$'\n1' ]] || fail 'the priority has not been restored'

@@ -64,7 +64,7 @@ pub(super) fn lower(redis: &Redis, lowering: &Lowering<'_>) -> Vec<Workload> {
             writable: leads.clone(),
         }),
         leads,
-        switchover: replicas.then(|| replicas::switchover(redis, state)),
+        switchover: replicas.then(|| replicas::switchover(redis, lowering)),
         // While Redis loads its append-only file, `ping` returns an error.
         health: Some(Health::command(
             tls::client(state)

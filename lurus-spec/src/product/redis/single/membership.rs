@@ -6,7 +6,7 @@ use crate::component::Lowering;
 use crate::literal::Name;
 use crate::plan::{Details, MembershipContract, Symbol, Transfer};
 use crate::product::redis::common::tls;
-use crate::product::redis::single::SENTINEL;
+use crate::product::redis::single::{SENTINEL, replicas};
 use crate::product::{inline_script, quorum_recovery, runbook_script};
 
 pub(super) fn describe(name: &Name, lowering: &Lowering<'_>, details: &mut Details) {
@@ -18,8 +18,7 @@ pub(super) fn describe(name: &Name, lowering: &Lowering<'_>, details: &mut Detai
         Vec::from_iter(words.into_iter().map(str::to_owned))
     };
     let servers = lowering.peers(name, tls::port(state));
-    let addresses = Vec::from_iter(servers.iter().map(|server| server.address.as_str()));
-    let forget = [name.to_string(), addresses.join(" ")];
+    let forget = [name.to_string(), replicas::addresses(name, lowering)];
     let forget = forget.into_iter().chain(client(SENTINEL));
     let caught_up = inline_script(include_str!("caught-up.sh"), client(tls::port(state)));
     details.workload_mut(name).membership = MembershipContract {

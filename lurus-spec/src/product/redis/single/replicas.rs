@@ -3,6 +3,7 @@
 use serde::Serialize;
 
 use crate::component::Lowering;
+use crate::literal::Name;
 use crate::model::Encryption;
 use crate::plan::{Body, ConfigFile, Cost, Order, Symbol, Text, Tls, Workload};
 use crate::product::inline_script;
@@ -62,14 +63,23 @@ pub(super) fn start(redis: &Redis, lowering: &Lowering<'_>) -> String {
     template::render("start.sh", include_str!("replicas.sh.hbs"), &values)
 }
 
+/// The addresses of all described servers, as one word for a script.
+pub(super) fn addresses(name: &Name, lowering: &Lowering<'_>) -> String {
+    let servers = lowering.peers(name, tls::port(lowering.site.encryption(name)));
+    Vec::from_iter(servers.iter().map(|server| server.address.as_str())).join(" ")
+}
+
 /// The command that has a replica take over.
-pub(super) fn switchover(redis: &Redis, state: Encryption) -> Vec<Text> {
+pub(super) fn switchover(redis: &Redis, lowering: &Lowering<'_>) -> Vec<Text> {
+    let name = &redis.meta.name.value;
+    let state = lowering.site.encryption(name);
     let own = [
         Symbol::OwnAddress.token(),
         Symbol::OwnPort(tls::port(state).into()).token(),
         Symbol::OwnPort(SENTINEL.into()).token(),
-        redis.meta.name.value.to_string(),
+        name.to_string(),
         Tls::AUTHORITY.to_owned(),
+        addresses(name, lowering),
     ];
     let client = tls::client(state).into_iter().map(str::to_owned);
     inline_script(include_str!("switchover.sh"), own.into_iter().chain(client))
