@@ -122,3 +122,32 @@ fn no_other_promotion_waits_or_is_declined() {
         assert_eq!(decision(&config, own, &[6]), "promotes after 0 s", "{case}");
     }
 }
+
+#[test]
+fn new_members_wait_for_a_primary_or_for_a_majority_that_elects_one() {
+    const HAS_QUORUM: &str =
+        include_str!("../../lurus-spec/src/product/postgres/patroni/has-quorum.sh");
+    // A member's address is its HTTP status.
+    const CURL: &str = r#"#!/bin/sh
+for url; do :; done
+case $url in */cluster) cat cluster ;; *) echo "${url%/leader}" ;; esac
+"#;
+    let status = |members: Option<&[(&str, &str)]>| {
+        let folder = folder(&[("has-quorum.sh", HAS_QUORUM), ("curl", CURL)]);
+        if let Some(members) = members {
+            let members = members.iter().map(|(role, status)| {
+                format!(r#"{{"role": "{role}", "api_url": "{status}/patroni"}}"#)
+            });
+            let cluster = format!(r#"{{"members": [{}]}}"#, Vec::from_iter(members).join(","));
+            fs::write(folder.path().join("cluster"), cluster).unwrap();
+        }
+        let output = shell(&folder, "has-quorum.sh").args(["3", "own"]).output();
+        output.unwrap().status.code().unwrap()
+    };
+    let (replica, dead_primary) = (("replica", "503"), ("leader", "000"));
+    assert_eq!(status(Some(&[("leader", "200")])), 0);
+    assert_eq!(status(Some(&[dead_primary, replica, replica])), 0);
+    assert_eq!(status(Some(&[replica, ("replica", "000")])), 1);
+    assert_eq!(status(Some(&[dead_primary, replica])), 75);
+    assert_eq!(status(None), 0, "the recovery of etcd comes first");
+}

@@ -9,6 +9,7 @@ use super::Question;
 use super::hosts::Observed;
 use super::reply::Reply;
 use crate::backend::answer::Answer;
+use crate::system::remote::last_line;
 
 const LIST: &str = "list";
 const QUORUM: &str = "quorum";
@@ -96,8 +97,11 @@ pub(crate) fn quorum(observed: &Observed, group: &Workload) -> Option<Answer> {
     for member in &group.members {
         match observed.reply(QUORUM, member) {
             Some(Reply::Output(_)) => return Some(Answer::Yes),
-            Some(Reply::Unknown(_)) => {
-                answer = Some(Answer::Unknown(format!("{} does not answer", member.name)));
+            Some(Reply::Unknown(text)) => {
+                answer = Some(Answer::Unknown(match last_line(text) {
+                    Some(line) => format!("{} says: {line}", member.name),
+                    None => format!("{} does not answer", member.name),
+                }));
             }
             Some(Reply::Failed(_)) => answer = answer.or(Some(Answer::No)),
             None => {}

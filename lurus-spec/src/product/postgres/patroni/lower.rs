@@ -7,7 +7,8 @@ use crate::literal::{Duration, EnvName, Name};
 use crate::model::{Described as _, Encryption};
 use crate::plan::{
     Body, ClientAccess, ConfigDir, ConfigFile, Cost, Election, Health, KeyCost, MemberSteps,
-    Resizing, Resources, Symbol, Text, Tls, Workload, checked,
+    Membership, MembershipContract, Resizing, Resources, Symbol, Text, Tls, Transfer, Workload,
+    checked,
 };
 use crate::product::postgres::common::image::{POSTGRES, recipe, without_anonymous_volume};
 use crate::product::postgres::common::scripts::{self, Databases, Particulars};
@@ -86,6 +87,19 @@ fn leads(state: Encryption) -> Vec<Text> {
 fn switchover(state: Encryption) -> Vec<Text> {
     let arguments = std::iter::once(Symbol::OwnName.token()).chain(rest_before(state));
     inline_script(include_str!("switchover.sh"), arguments)
+}
+
+/// New members clone a primary, and the survivors of a lost majority may have to be told to promote one.
+pub(super) fn membership(name: &Name, lowering: &Lowering<'_>) -> MembershipContract {
+    let members = lowering.members(name).len();
+    let urls = rest_before(lowering.site.encryption(name));
+    let arguments = std::iter::once(members.to_string()).chain(urls);
+    MembershipContract {
+        transfer: Some(Transfer::Rebuilt),
+        has_quorum: (members > 1).then(|| inline_script(include_str!("has-quorum.sh"), arguments)),
+        recover: (members > 1).then(|| format!("forced-failover {}", Membership::NAME)),
+        ..MembershipContract::default()
+    }
 }
 
 /// The workload of one group of members.

@@ -39,7 +39,7 @@ use crate::literal::{Duration, Input, Name, Port, Size};
 use crate::model::{ChangeCosts, Described, Encryption, Meta, Refused, Setting, Upgrade, accept};
 use crate::plan::{
     ClientAccess, Comparison, Details, Encrypted, PlatformService, PortName, Procedure, RoleHolder,
-    Rotation, Transfer, Workload,
+    Rotation, Workload,
 };
 use crate::product::etcd::EtcdRef;
 use crate::product::postgres::common::image::POSTGRES;
@@ -342,7 +342,7 @@ impl Component for Patroni {
         details.workload_mut(name).derived.extend(timers);
         details.workload_mut(name).is_program = Some(lower::is_program);
         details.workload_mut(name).is_rebuilt_by_peers = true;
-        details.workload_mut(name).membership.transfer = Some(Transfer::Rebuilt);
+        details.workload_mut(name).membership = lower::membership(name, lowering);
         details.workload_mut(name).secret_files = vec!["members", "told"];
         details
             .temporary_logins

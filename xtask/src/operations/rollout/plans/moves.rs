@@ -5,6 +5,7 @@ use std::sync::LazyLock;
 use lurus_spec::targets::Kept;
 
 use super::*;
+use crate::backend::answer::Answer;
 use crate::changes::danger::{Consents, of_step};
 use crate::fixture::template::placed;
 
@@ -119,6 +120,18 @@ fn a_stray_member_is_removed_and_a_lost_quorum_names_its_recovery() {
             .plan(&observed, &[])
             .contains("run shop quorum-recovery etcd-3")
     );
+}
+
+#[test]
+fn no_member_of_postgres_starts_empty_before_a_survivor_is_promoted() {
+    let three = Commit::of(&THREE);
+    let mut observed = three.deployed();
+    observed
+        .hosts
+        .extend(["node-1", "node-2"].map(|host| (host.to_owned(), empty_host())));
+    observed.quorums.insert("pg".parse().unwrap(), Answer::No);
+    let plan = three.plan(&observed, &[]);
+    assert!(plan.contains("run shop forced-failover pg-3"), "{plan}");
 }
 
 #[test]
