@@ -211,6 +211,7 @@ impl Record {
             name: Some(name.value.to_string()),
             version: Some(env!("CARGO_PKG_VERSION").to_owned()),
             upgrades: upgrades(cluster).collect(),
+            changed_defaults: changed_defaults::of_cluster(cluster),
             ..Self::default()
         };
         record.say_all(FORMERLY, formerly);

@@ -2,6 +2,9 @@
 
 use std::borrow::Cow;
 
+use super::Cluster;
+use crate::model::OptionCost;
+
 /// An option whose default differs from that of earlier releases. It concerns a cluster that such a release has generated, and
 /// whose description does not set the option.
 #[derive(Clone, Debug)]
@@ -20,4 +23,11 @@ pub struct ChangedDefault {
     pub effect: &'static str,
     /// Whether it could lock clients out or starve them. `gen` then stops until the author keeps the old value or consents to the new one.
     pub needs_consent: bool,
+}
+
+impl Cluster {
+    /// The cluster's own statements whose default a release has changed, each with what its change costs.
+    pub(crate) fn changed_defaults(&self) -> Vec<(ChangedDefault, Option<OptionCost>)> {
+        Vec::new()
+    }
 }

@@ -1,7 +1,7 @@
 //! The changes that nobody wrote: options that neither description sets, and whose default a release between the two has changed.
 
 use super::{Change, Record, Subject};
-use crate::component::ChangedDefault;
+use crate::component::{ChangedDefault, Cluster};
 use crate::model::OptionCost;
 use crate::report::Origin;
 
@@ -14,6 +14,18 @@ pub(super) struct Entry {
     pub(super) origin: Origin,
     /// That of the option.
     pub(super) cost: Option<OptionCost>,
+}
+
+/// The changed defaults of the cluster's own statements.
+pub(super) fn of_cluster(cluster: &Cluster) -> Vec<Entry> {
+    let all = cluster.changed_defaults().into_iter();
+    let entries = all.map(|(default, cost)| Entry {
+        subject: Subject::Cluster,
+        default,
+        origin: cluster.name.origin.clone(),
+        cost,
+    });
+    entries.collect()
 }
 
 impl Record {

@@ -54,10 +54,11 @@ pub(super) fn changed_default(cluster: &str, change: &Change) -> Option<Diagnost
         effect,
         ..
     } = change.changed_default.as_ref()?;
-    let title = format!(
-        "Lurus {since} changes a default of {} in {cluster}",
-        change.subject
-    );
+    let owner = match &change.subject {
+        Subject::Cluster => format!("the cluster {cluster}"),
+        subject => format!("{subject} in {cluster}"),
+    };
+    let title = format!("Lurus {since} changes a default of {owner}");
     let label = format!("`{option}` is not set, so it goes from {before} to {after}");
     let finding = Diagnostic::error(None, title).primary(change.origin.clone()?, label);
     Some(finding.note(*effect).help(format!(

@@ -92,7 +92,8 @@ impl Rollout<'_> {
                 facts.has_container(member.name.as_str())
                     && pins.any(|pin| pin.name.as_str() == name && pin.image == group.image)
             }
-            Subject::Cluster | Subject::Host(_) | Subject::Network(_) => false,
+            Subject::Cluster => true,
+            Subject::Host(_) | Subject::Network(_) => false,
         })
     }
 
