@@ -281,9 +281,9 @@ impl<'t> Walk<'t> {
             return;
         };
         let line = self.line;
-        let given: BTreeMap<&String, &Parameter> = tag.hash.iter().collect();
+        let given = BTreeMap::from_iter(&tag.hash);
         let given = given.into_iter();
-        let names = given.map(|(name, value)| (name.clone(), self.parameter(value)));
+        let names = given.map(|(name, value)| (name.to_string(), self.parameter(value)));
         let names = names.collect();
         let outside = self.innermost();
         let (base, in_loop) = (outside.base.clone(), outside.in_loop);

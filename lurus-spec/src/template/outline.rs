@@ -85,14 +85,16 @@ impl<'s> Passages<'s> {
             let mut rest = self.texts.remove(&number.parse().ok()?)?;
             while let Some(start) = rest.find("{{") {
                 let tag = first_tag(&rest[start..])?;
-                elements.push(TemplateElement::RawString(take(&mut text) + &rest[..start]));
+                elements.push(TemplateElement::RawString(
+                    (take(&mut text) + &rest[..start]).into(),
+                ));
                 elements.push(self.value(tag)?);
                 rest = &rest[start + tag.len()..];
             }
             text += rest;
             text += parts.next()?;
         }
-        elements.push(TemplateElement::RawString(text));
+        elements.push(TemplateElement::RawString(text.into()));
         Some(elements)
     }
 
