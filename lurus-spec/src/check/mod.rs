@@ -173,7 +173,7 @@ pub fn all_rules() -> Vec<&'static Rule> {
     let claims = loss::RULES.iter().chain(recovery::RULES);
     let general = RULES.iter().chain(claims).chain(plan::RULES);
     let mut rules: Vec<&Rule> = general.chain(product::rules()).chain(of_targets).collect();
-    rules.push(&product::limits::LIMITS);
+    rules.push(&product::rules::limits::LIMITS);
     rules.sort_by_key(|rule| rule.code);
     rules
 }
@@ -194,7 +194,7 @@ pub fn check(cluster: &Cluster) -> Result<Checked<'_>, Report> {
 
 /// Comes before a [`View`], whose declarations already parse the texts of the description.
 pub(crate) fn within_limits(cluster: &Cluster) -> Result<(), Report> {
-    let report = product::limits::exceeded(cluster);
+    let report = product::rules::limits::exceeded(cluster);
     match report.is_empty() {
         true => Ok(()),
         false => Err(report),

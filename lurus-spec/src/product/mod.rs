@@ -1,8 +1,9 @@
 //! The built-in products, one folder for each product or family of products.
 //!
 //! A folder owns its product's options, checks, configuration text, health check and survival rule. It knows other products
-//! only through their references and declarations, and no target. `CONTRIBUTING.md` has the steps to add one. What programs make of
-//! values that do not do what they seem to say is in one table for all of them, `values.tsv`.
+//! only through their references and declarations, and no target. `CONTRIBUTING.md` has the steps to add one.
+//!
+//! Two folders are no products: `common` has what products share, and `rules` has what is checked across them.
 
 pub mod alertmanager;
 pub mod backups;
@@ -22,34 +23,19 @@ pub mod redis;
 pub mod service;
 pub mod vip;
 
-mod balancer;
-pub mod dangers;
-mod edge;
-mod exposed;
-mod hidden;
-mod http_text;
-pub(crate) mod limits;
-mod own_address;
-pub(crate) mod pauses;
-mod probes;
-mod published;
-mod route;
-mod second_name;
-mod share;
-mod statement;
-pub mod text;
-mod values;
+pub mod common;
+pub mod rules;
 
+pub use common::sizing::HostShare;
 pub(crate) use postgres::{collating_image, collation_danger};
 pub(crate) use redis::{FORKS, unreadable_fork};
-pub use share::HostShare;
 
 use std::any::Any;
 
 use crate::component::{Cluster, Component, EndpointRef, Rule};
-use crate::literal::{Duration, Port};
-use crate::model::{Described, Manual, Upgrade, ValueDoc, VersionStep};
-use crate::plan::{Ask, Member, Order, Probe, Text, Workload};
+use crate::literal::Duration;
+use crate::model::{Described, Manual, ValueDoc};
+use crate::plan::Workload;
 
 /// For the recovery test, which starts an object store of its own: a bucket that `local` uses too.
 pub fn test_bucket(bucket: backups::Bucket) -> backups::Bucket {
@@ -182,54 +168,7 @@ pub const BUILT_IN: &[BuiltIn] = &[
 /// The rules of every built-in component, and those that several products share.
 pub(crate) fn rules() -> impl Iterator<Item = &'static Rule> {
     let own = BUILT_IN.iter().flat_map(|built_in| built_in.rules);
-    own.chain(values::RULES)
-        .chain(text::RULES)
-        .chain(exposed::RULES)
-        .chain(second_name::RULES)
-        .chain(&[own_address::OWN_ADDRESS, redis::DIRECTIVES])
-}
-
-/// A network check: `GET` of this path at this port.
-fn probe(port: &'static str, path: &str) -> Probe {
-    Probe {
-        port: port.into(),
-        asks: Ask::Http(path.to_owned()),
-    }
-}
-
-/// The command that runs a shell script, without its comments. The script is no file of the member, so it also works in members of
-/// an earlier release, and changing it restarts nothing.
-fn inline_script<T: Into<Text>>(script: &str, arguments: impl IntoIterator<Item = T>) -> Vec<Text> {
-    let script = without_comments(script);
-    let shell = ["sh", "-c", script.as_str(), "sh"].map(Text::literal);
-    let arguments = arguments.into_iter().map(Into::into);
-    shell.into_iter().chain(arguments).collect()
-}
-
-/// The same for a block of a runbook, where the arguments follow it.
-fn runbook_script(script: &str) -> String {
-    crate::plan::runbook_words(["sh", "-c", &without_comments(script), "sh"])
-}
-
-fn without_comments(script: &str) -> String {
-    let lines = script.lines().map(str::trim_start);
-    let lines = lines.filter(|line| !line.is_empty() && !line.starts_with('#'));
-    lines.collect::<Vec<_>>().join("\n")
-}
-
-/// The procedure with which a survivor goes on after a lost majority, as a membership contract names it.
-fn quorum_recovery() -> String {
-    format!("quorum-recovery {}", crate::plan::Membership::NAME)
-}
-
-/// For the template of that procedure: the `name` of each member, and those of the `others`.
-fn each_with_others(members: &[Member]) -> Vec<serde_json::Value> {
-    let names = || members.iter().map(|member| &member.name);
-    let each = names().map(|name| {
-        let others = Vec::from_iter(names().filter(|other| *other != name));
-        serde_json::json!({"name": name, "others": others})
-    });
-    each.collect()
+    own.chain(rules::all()).chain(&[redis::DIRECTIVES])
 }
 
 /// Lets a host run the health checks of these workloads less often: nothing there acts on them, and they would be a third of an idle
@@ -264,28 +203,6 @@ pub(crate) fn relax_health_checks(
                 workload.settles = Duration::secs(5);
             }
         }
-    }
-}
-
-/// Asks each member who is connected to these of its ports, for programs that serve TLS at others.
-fn connected_to(members: &[Member], ports: &[Port]) -> Vec<Order> {
-    let ask = |member: &Member| {
-        let script = ["sh", "-c", include_str!("connected.sh"), "connected.sh"].map(str::to_owned);
-        Order::new(
-            &member.name,
-            script.into_iter().chain(ports.iter().map(Port::to_string)),
-        )
-    };
-    members.iter().map(ask).collect()
-}
-
-/// Servers whose earlier releases do not read the data of later ones.
-const fn never_back(image: &'static str) -> Upgrade {
-    Upgrade {
-        image,
-        mark: "",
-        step: VersionStep::NeverBack,
-        instead: "an earlier release does not read the data of a later one: keep the newer image, or restore a backup into empty volumes",
     }
 }
 

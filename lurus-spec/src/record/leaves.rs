@@ -5,7 +5,7 @@ use std::fmt;
 
 use super::Said;
 use crate::model::leaves::{Leaf, Leaves};
-use crate::product::text::hidden::without_secrets;
+use crate::product::common::secrets::redaction::without_secrets;
 use crate::yaml::Node;
 
 /// The options whose text is a key and a value, with what stands between the two.

@@ -9,7 +9,7 @@ mod source;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use lurus_spec::product::text::hidden::line_without_secrets;
+use lurus_spec::product::common::secrets::redaction::line_without_secrets;
 use serde::Serialize;
 
 use self::hunk::Hunk;

@@ -4,7 +4,7 @@
 
 use lurus_spec::Compiled;
 use lurus_spec::plan::{Plan, Workload};
-use lurus_spec::product::dangers::{has_spare_members, is_disposable};
+use lurus_spec::product::rules::dangers::{has_spare_members, is_disposable};
 use lurus_spec::record::resized::recorded;
 use lurus_spec::record::{Record, Subject};
 use lurus_spec::targets::{Kept, Target};

@@ -6,7 +6,7 @@ use super::timed_claims;
 use crate::check::reference::unexpected_lists;
 use crate::component::{Component, Declarations, EndpointRef, Group, Site, Way, name_of};
 use crate::literal::Name;
-use crate::product::pauses::pause_of;
+use crate::product::rules::failover::pause_of;
 use crate::words::Words;
 
 /// A client that has to notice a silent server itself, because no proxy closes its connections.

@@ -3,7 +3,7 @@
 use super::counterexample::except_call;
 use super::{TimedClaim, client_conditions, timed_claims};
 use crate::component::{Check, Cluster, Rule, View, seconds, ticked};
-use crate::product::pauses::pause_of;
+use crate::product::rules::failover::pause_of;
 use crate::report::Report;
 
 pub(super) const IN_TIME: Rule = Rule {

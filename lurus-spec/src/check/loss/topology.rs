@@ -23,7 +23,7 @@ use crate::component::{
 use crate::literal::Name;
 use crate::model::{FailureDomain, Inventory};
 use crate::plan::RoleHolder;
-use crate::product::pauses::promotions_of;
+use crate::product::rules::failover::promotions_of;
 use crate::words::Words;
 
 /// The host of every counted member, and the needs between components.

@@ -6,7 +6,7 @@ use crate::check::recovery::is_lost_with;
 use crate::component::Checked;
 use crate::guarantees::{CLUSTER, Fact, Kind, Verb, Writer};
 use crate::model::Recovery;
-use crate::product::pauses::pause_of;
+use crate::product::rules::failover::pause_of;
 
 /// Above this, only claims count: going from ten instances to nine is no news.
 const MOST_FAILURES: usize = 2;

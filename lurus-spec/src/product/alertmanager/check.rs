@@ -9,7 +9,7 @@ use crate::product::alertmanager::chat::{Instead, Stranger, stranger};
 use crate::product::alertmanager::login::CLIENTS;
 use crate::product::alertmanager::receiver::{Channel, Receiver};
 use crate::product::alertmanager::{Alertmanager, NOBODY};
-use crate::product::own_address::{Inside, OWN_ADDRESS};
+use crate::product::common::address::Inside;
 use crate::report::{Origin, Report};
 
 /// The rules of this product, by code.
@@ -171,7 +171,7 @@ fn remembers(view: &View<'_>, report: &mut Report) {
 }
 
 /// Warns of receivers that fail together with what they should report.
-pub(in crate::product) fn own_addresses(view: &View<'_>, report: &mut Report) {
+pub(in crate::product) fn own_addresses(view: &View<'_>, rule: &Rule, report: &mut Report) {
     for (alertmanager, _) in view.all::<Alertmanager>() {
         let must_survive = view.survival_claim(name_of(alertmanager)).is_some();
         for receiver in alertmanager.receivers.iter().map(|set| &set.value) {
@@ -188,8 +188,7 @@ pub(in crate::product) fn own_addresses(view: &View<'_>, report: &mut Report) {
                 continue;
             };
             report.push(
-                OWN_ADDRESS
-                    .warning(title)
+                rule.warning(title)
                     .primary(receiver.origin.clone(), place.to_string())
                     .help("send to a service outside the cluster")
                     // The path of a webhook is often its credential.

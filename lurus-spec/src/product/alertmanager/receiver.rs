@@ -10,7 +10,7 @@ use crate::model::{Refused, accept_meant};
 use crate::plan::checked;
 use crate::product::alertmanager::Alertmanager;
 use crate::product::alertmanager::chat::{Chat, CompanyId};
-use crate::product::hidden::without_tokens;
+use crate::product::common::secrets::digest::without_tokens;
 use crate::report::Origin;
 use crate::words::Words;
 

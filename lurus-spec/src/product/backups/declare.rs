@@ -13,8 +13,8 @@ use crate::plan::PortName;
 use crate::product::backups::{
     Backups, Bucket, IMAGE, MEMORY, METRICS, Offsite, Store, base_of, observe, volumes,
 };
+use crate::product::common::probe;
 use crate::product::postgres::archive::{self, ARCHIVE};
-use crate::product::probe;
 use crate::report::Origin;
 use crate::words::Words;
 

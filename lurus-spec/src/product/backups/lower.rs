@@ -11,12 +11,12 @@ use crate::plan::{
 };
 use crate::product::backups::configuration::is_program;
 use crate::product::backups::{Backups, MEMORY, METRICS, Offsite, Store, base_of};
-use crate::product::inline_script;
+use crate::product::common::inline_script;
+use crate::product::common::probe;
 use crate::product::postgres::archive::link_variables;
 use crate::product::postgres::{
     Base, POSTGRES, ProgramImages, of_backups, without_anonymous_volume,
 };
-use crate::product::probe;
 use crate::words::Words;
 
 /// Where the files of the repository are mounted.

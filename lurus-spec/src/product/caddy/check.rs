@@ -2,8 +2,8 @@
 
 use crate::component::{Check, Rule, View};
 use crate::model::Settings as _;
-use crate::product::balancer::{self, Handed};
 use crate::product::caddy::{Caddy, edge};
+use crate::product::common::http::balancer::{self, Handed};
 use crate::product::nginx::Nginx;
 use crate::report::Report;
 

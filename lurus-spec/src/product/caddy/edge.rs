@@ -7,7 +7,7 @@ use crate::component::{Check, Declaration, Rule, View, image_of, is_since};
 use crate::literal::DomainName;
 use crate::model::Setting;
 use crate::product::caddy::Caddy;
-use crate::product::edge::redirect_loop;
+use crate::product::common::http::edge::redirect_loop;
 use crate::product::nginx::Nginx;
 use crate::report::Report;
 

@@ -11,11 +11,11 @@ use crate::plan::{
     Body, ConfigDir, ConfigFile, Cost, DeniedPath, Health, Internal, PlatformService, Resources,
     Stop, Symbol, Text, Volume, Workload, checked,
 };
-use crate::product::balancer::{self, HEALTHY, local_readiness, low_ports, time};
 use crate::product::caddy::requests::{self, Claims};
 use crate::product::caddy::{
     ANSWERS_WITHIN, ASKED_EVERY, CONNECTS_WITHIN, Caddy, HTTP, LEFT_OUT, METRICS, OPEN,
 };
+use crate::product::common::http::balancer::{self, HEALTHY, local_readiness, low_ports, time};
 use crate::product::nginx::Route;
 use crate::template;
 use crate::words::Words;

@@ -22,11 +22,11 @@ use crate::component::{
 use crate::literal::{DomainName, Duration, Input, IpNetwork, Port, Size};
 use crate::model::{Meta, Refused, Setting};
 use crate::plan::{Access, Details, Ingress, Outside, PlatformService, Procedure, Workload};
-use crate::product::balancer::{self, ASKED_EVERY, HEALTHY};
 use crate::product::caddy::edge::Redirect;
-use crate::product::edge::AccessOptions;
+use crate::product::common::http::balancer::{self, ASKED_EVERY, HEALTHY};
+use crate::product::common::http::edge::AccessOptions;
+use crate::product::common::probe;
 use crate::product::nginx::Route;
-use crate::product::probe;
 use crate::report::Origin;
 use crate::words::Words;
 
@@ -66,7 +66,7 @@ pub struct Caddy {
     /// Refuses requests whose path begins so, whatever the routes say. With a domain name, the path of a service's `.metrics(…)` is
     /// refused without this, unless a route has exactly that path.
     #[option(each = "deny", cost = "reload", entrusted, call = r#".deny("/admin")"#)]
-    denied: Vec<Setting<super::route::RoutePath>>,
+    denied: Vec<Setting<crate::product::common::http::route::RoutePath>>,
     /// An IPv4 or IPv6 network from which a CDN or a load balancer connects to a Caddy with a domain name. Its
     /// `X-Forwarded-For` is trusted for the client's address, and its `X-Forwarded-Proto` for whether
     /// the client used HTTPS.

@@ -2,7 +2,7 @@
 
 use crate::component::{Check, Rule, View};
 use crate::product::caddy::Caddy;
-use crate::product::edge::is_private;
+use crate::product::common::http::edge::is_private;
 use crate::report::Report;
 
 pub(super) const PRIVATE_NAME: Rule = Rule {

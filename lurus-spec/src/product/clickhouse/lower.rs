@@ -15,7 +15,7 @@ use crate::product::clickhouse::{
     CLIENT_MEMORY, ClickHouse, ClickHouseDatabase, DATABASE, HTTP, HTTPS, METRICS, NATIVE,
     NATIVE_TLS, READER, WRITER, used,
 };
-use crate::product::probe;
+use crate::product::common::probe;
 use crate::template;
 use crate::words::Words;
 use crate::yaml::{Node, map};

@@ -28,8 +28,8 @@ use crate::guarantees::Kind;
 use crate::literal::{Duration, Input, Name, Port, Size};
 use crate::model::{ChangeCosts, Described, Encryption, Inventory, Meta, Setting, Upgrade};
 use crate::plan::{ClientAccess, Details, Encrypted, Procedure, Rotation, Workload, sorted};
-use crate::product::share::{HostShare, Smallest};
-use crate::product::{connected_to, never_back, probe};
+use crate::product::common::sizing::{HostShare, Smallest};
+use crate::product::common::{connected_to, never_back, probe};
 use crate::report::Origin;
 use crate::words::Words;
 

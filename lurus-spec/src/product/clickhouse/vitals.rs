@@ -5,7 +5,7 @@ use crate::component::{Lowering, Site};
 use crate::literal::Name;
 use crate::plan::{ClientProbe, Symbol, Text, Tls};
 use crate::product::clickhouse::{DATABASE, used};
-use crate::product::{inline_script, probes};
+use crate::product::common::{inline_script, probes};
 
 fn query(name: &Name, lowering: &Lowering<'_>, sql: &str) -> Vec<Text> {
     let state = lowering.site.encryption(name);

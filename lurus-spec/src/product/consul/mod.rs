@@ -31,7 +31,7 @@ use crate::model::{Described, Encryption, HostRef, Meta, Setting, Upgrade, Versi
 use crate::plan::{
     ClientAccess, Details, Encrypted, PlatformService, PortName, Procedure, Rotation, Workload,
 };
-use crate::product::{connected_to, never_back, probe};
+use crate::product::common::{connected_to, never_back, probe};
 use crate::report::Origin;
 use crate::words::Words;
 

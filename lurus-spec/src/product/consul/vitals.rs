@@ -4,7 +4,7 @@ use crate::component::observe::RuleGroup;
 use crate::component::{Lowering, Site};
 use crate::literal::Name;
 use crate::plan::{ClientProbe, Symbol, Text};
-use crate::product::{inline_script, probes};
+use crate::product::common::{inline_script, probes};
 
 pub(super) fn status() -> Vec<Text> {
     inline_script(include_str!("summary.sh"), [Symbol::OwnIp])

@@ -6,9 +6,9 @@ use crate::plan::{
     ClientAccess, Cost, Handshake, Health, Resources, Stop, Symbol, Text, Tls, Volume, Workload,
     checked,
 };
+use crate::product::common::probe;
 use crate::product::etcd::operations::{etcdctl, remembered};
 use crate::product::etcd::{CLIENT, Etcd, MEMORY, METRICS, growth, tls};
-use crate::product::probe;
 use crate::words::Words;
 use crate::yaml::{Node, map, seq};
 

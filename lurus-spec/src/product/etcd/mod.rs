@@ -26,7 +26,7 @@ use crate::model::{Meta, Setting, Upgrade, VersionStep};
 use crate::plan::{
     ClientAccess, Comparison, Details, Encrypted, PlatformService, Procedure, Workload,
 };
-use crate::product::probe;
+use crate::product::common::probe;
 use crate::words::Words;
 
 pub(crate) use check::RULES;

@@ -31,8 +31,8 @@ use crate::component::{
 use crate::literal::{Input, Name, Port, Size};
 use crate::model::{Meta, Setting, Upgrade};
 use crate::plan::{Procedure, Rotation, Workload};
+use crate::product::common::{never_back, probe};
 use crate::product::prometheus::{PrometheusRef, federations_of};
-use crate::product::{never_back, probe};
 use crate::report::Origin;
 use crate::words::Words;
 

@@ -39,10 +39,10 @@ use crate::component::{
 use crate::literal::{Duration, Input, Port, Size};
 use crate::model::{ComponentRef, Described as _, Meta, Setting};
 use crate::plan::{Details, PlatformService, Procedure, Workload};
+use crate::product::common::probe;
 use crate::product::haproxy::nats::ProxiedNats;
 use crate::product::nats::NatsRef;
 use crate::product::postgres::{Postgres, PostgresRef, Scheme, proxies};
-use crate::product::probe;
 use crate::product::redis::RedisRef;
 use crate::report::Origin;
 use crate::words::Words;

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use crate::component::{Lowering, Site};
 use crate::model::{FailureDomain, Loss};
 use crate::plan::{Comparison, Text};
-use crate::product::inline_script;
+use crate::product::common::inline_script;
 use crate::product::nats::check::MOST_COPIES;
 use crate::product::nats::{ANSWERS, Nats, SETTINGS};
 use crate::words::Words;

@@ -12,8 +12,8 @@ use crate::plan::{
     Body, ClientAccess, ConfigDir, ConfigFile, Cost, Handshake, Health, Internal, Kind,
     MemberSteps, Resizing, Resources, Stop, Symbol, Text, Volume, Workload, checked,
 };
+use crate::product::common::{inline_script, probe};
 use crate::product::nats::{ANSWERS, CLIENT, MONITOR, Nats, ROUTE, SETTINGS, membership, tls};
-use crate::product::{inline_script, probe};
 use crate::template;
 use crate::words::Words;
 

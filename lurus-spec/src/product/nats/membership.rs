@@ -7,9 +7,9 @@ use crate::plan::{
     Body, ConfigFile, Cost, Details, Membership, MembershipContract, Order, Symbol, Transfer,
     runbook_words,
 };
+use crate::product::common::{each_with_others, inline_script, quorum_recovery, runbook_script};
 use crate::product::nats::lower::STORE;
 use crate::product::nats::{ANSWERS, CLIENT, MONITOR, Nats, ROUTE, SETTINGS};
-use crate::product::{each_with_others, inline_script, quorum_recovery, runbook_script};
 use crate::template;
 
 pub(super) fn contract(nats: &Nats, lowering: &Lowering<'_>) -> MembershipContract {

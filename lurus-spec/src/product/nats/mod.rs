@@ -42,10 +42,10 @@ use crate::component::{
 use crate::literal::{Duration, Name, Port, Size};
 use crate::model::{ChangeCosts, Described, Inventory, Meta, Refused, Setting, Upgrade};
 use crate::plan::{ClientAccess, Comparison, Details, Encrypted, Procedure, Rotation, Workload};
+use crate::product::common::{never_back, probe};
 use crate::product::nats::asset::Asset;
 use crate::product::nats::leftover::LEFTOVERS;
-use crate::product::pauses::proxy_delay;
-use crate::product::{never_back, probe};
+use crate::product::rules::failover::proxy_delay;
 use crate::words::Words;
 
 pub(crate) use check::RULES;

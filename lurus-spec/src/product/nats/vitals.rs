@@ -3,8 +3,8 @@
 use crate::component::observe::RuleGroup;
 use crate::component::{Lowering, Site};
 use crate::plan::{ClientProbe, Symbol, Text};
+use crate::product::common::{inline_script, probes};
 use crate::product::nats::{ANSWERS, MONITOR, Nats};
-use crate::product::{inline_script, probes};
 
 pub(super) fn status(nats: &Nats) -> Vec<Text> {
     let monitor = format!("{}:{}", Symbol::OwnAddress, Symbol::OwnPort(MONITOR.into()));

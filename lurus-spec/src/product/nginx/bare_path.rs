@@ -5,9 +5,9 @@
 use super::VirtualHost;
 use super::directives::location::Location;
 use super::directives::statements;
-use crate::product::balancer;
+use crate::product::common::http::balancer;
+use crate::product::common::http::nginx_syntax::Statement;
 use crate::product::nginx::Route;
-use crate::product::statement::Statement;
 
 /// `None` also if a `location` of the author's has that path, or if an internal redirect could reach what clients must not.
 pub(super) fn of<'r>(host: &VirtualHost, route: &'r Route) -> Option<&'r str> {

@@ -10,8 +10,8 @@ pub(super) mod routing;
 mod tests;
 
 use crate::model::Setting;
+use crate::product::common::http::nginx_syntax::Statement;
 use crate::product::nginx::{Nginx, NginxDirective, Route, VirtualHost};
-use crate::product::statement::Statement;
 use crate::report::Origin;
 
 /// The statements of these directives, without those inside their blocks.

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::component::{EndpointRef, Lowering, Way};
 use crate::literal::{Duration, Name};
 use crate::plan::{Comparison, Draining, PortName, Symbol, Text};
-use crate::product::balancer::{ASKED_EVERY, destinations, local_readiness};
+use crate::product::common::http::balancer::{ASKED_EVERY, destinations, local_readiness};
 use crate::product::nginx::Nginx;
 use crate::words::Words;
 

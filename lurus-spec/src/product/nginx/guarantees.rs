@@ -5,7 +5,7 @@ use super::directives::statements;
 use super::policy::{Routes, as_fact, restricts};
 use crate::guarantees::{Addresses, Admission, Kind, MAINTENANCE, NOBODY, Writer};
 use crate::plan::Details;
-use crate::product::statement::Statement;
+use crate::product::common::http::nginx_syntax::Statement;
 
 pub(super) fn describe(nginx: &Nginx, details: &mut Details) {
     let name = &nginx.meta.name.value;

@@ -1,7 +1,7 @@
 //! The generated statements that set headers, and those of a route's guards.
 
 use crate::model::Setting;
-use crate::product::http_text::escaped;
+use crate::product::common::http::literals::escaped;
 use crate::product::nginx::access::Proxies;
 use crate::product::nginx::policy::{Guarded, USERS};
 use crate::product::nginx::{Nginx, VirtualHost};

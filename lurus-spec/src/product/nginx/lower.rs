@@ -12,7 +12,7 @@ use crate::plan::{
     Body, ClientAccess, ConfigDir, ConfigFile, Content, Cost, DeniedPath, Health, KernelSetting,
     Provided, Resources, Stop, Symbol, Text, Workload, checked,
 };
-use crate::product::balancer::{HEALTHY, destinations, low_ports, time};
+use crate::product::common::http::balancer::{HEALTHY, destinations, low_ports, time};
 use crate::product::nginx::access::Proxies;
 use crate::product::nginx::directives::inheritance::Block;
 use crate::product::nginx::directives::location;

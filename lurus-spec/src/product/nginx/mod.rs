@@ -39,14 +39,16 @@ use crate::model::{Certificate, Described, Meta, Refused, Setting};
 use crate::plan::{
     ClientAccess, Comparison, Details, Ingress, PlatformService, Procedure, Workload,
 };
-use crate::product::balancer::{self, HEALTHY};
-use crate::product::edge::AccessOptions;
-use crate::product::probe;
+use crate::product::common::http::balancer::{self, HEALTHY};
+use crate::product::common::http::edge::AccessOptions;
+use crate::product::common::probe;
 use crate::report::Origin;
 use crate::words::Words;
 
-pub use crate::product::http_text::{HeaderName, HeaderValue, LoginName, NginxDirective, Page};
-pub use crate::product::route::{Route, RoutePath, VirtualHost};
+pub use crate::product::common::http::literals::{
+    HeaderName, HeaderValue, LoginName, NginxDirective, Page,
+};
+pub use crate::product::common::http::route::{Route, RoutePath, VirtualHost};
 pub use acme::RootCertificate;
 pub(crate) use check::RULES;
 pub(in crate::product) use policy::RouteAccess;

@@ -25,7 +25,7 @@ pub(super) fn rules(job: &Name, is_probed: bool) -> RuleGroup {
     let mut group = RuleGroup::of(job).procedures(&[("NginxDown", "instance-fails")]);
     if is_probed {
         let action = "Users get an error or no answer. `cargo xtask status` names the instances that are not ready.";
-        let alert = crate::product::probes::failing("EdgeRequestsFail", action);
+        let alert = crate::product::common::probes::failing("EdgeRequestsFail", action);
         group = group
             .procedures(&[("EdgeRequestsFail", "bad-gateway")])
             .alert(alert);

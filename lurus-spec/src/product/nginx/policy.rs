@@ -10,7 +10,7 @@ use super::guards::{self, Guards};
 use super::{LoginName, Nginx, Route, VirtualHost, bare_path};
 use crate::guarantees::{Addresses, Admission, Clients};
 use crate::model::Setting;
-use crate::product::statement::Statement;
+use crate::product::common::http::nginx_syntax::Statement;
 
 /// Where `nginx.sh` writes a password file for each user of `.basic_auth(…)`.
 pub(super) const USERS: &str = "/tmp/users/";

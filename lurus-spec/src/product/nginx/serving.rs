@@ -2,7 +2,7 @@
 
 use crate::component::Lowering;
 use crate::plan::{Body, ClientProbe, ConfigFile, Cost, KernelSetting, Text, Workload, checked};
-use crate::product::balancer::{destinations, leaves_host, retransmissions};
+use crate::product::common::http::balancer::{destinations, leaves_host, retransmissions};
 use crate::product::nginx::access::Proxies;
 use crate::product::nginx::policy::{Routes, USERS};
 use crate::product::nginx::sizes::ON_DISK;

@@ -7,9 +7,9 @@ use crate::component::Site;
 use crate::literal::Size;
 use crate::model::Setting;
 use crate::plan::Derived;
+use crate::product::common::http::nginx_syntax::Statement;
+use crate::product::common::sizing::Smallest;
 use crate::product::nginx::{Nginx, NginxDirective, Route};
-use crate::product::share::Smallest;
-use crate::product::statement::Statement;
 
 /// Each reload starts a new set of workers, beside those that still have streams. More than these rarely serve more, and multiply that memory.
 const USUAL_WORKERS: u32 = 4;

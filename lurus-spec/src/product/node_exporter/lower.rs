@@ -5,8 +5,8 @@ use crate::literal::Duration;
 use crate::plan::{
     Cost, Health, HostDir, HostPath, Resources, Symbol, Text, Tls, Workload, checked,
 };
+use crate::product::common::probe;
 use crate::product::node_exporter::{MEMORY, METRICS, NodeExporter};
-use crate::product::probe;
 use crate::words::Words;
 
 /// Where the exporter sees the file system of its host.

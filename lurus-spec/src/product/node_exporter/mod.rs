@@ -15,7 +15,7 @@ use crate::component::{Component, Declaration, Group, Lowering, Site, Survival, 
 use crate::literal::{Port, Size};
 use crate::model::{Meta, Setting};
 use crate::plan::{Procedure, Workload};
-use crate::product::probe;
+use crate::product::common::probe;
 use crate::words::Words;
 
 /// Host metrics: disks, memory, CPU and clock.

@@ -8,7 +8,7 @@ use crate::plan::{
     Body, ConfigDir, ConfigFile, Cost, Health, Internal, MembershipContract, Resources, Stop,
     Symbol, Text, Transfer, Volume, Workload, checked,
 };
-use crate::product::probe;
+use crate::product::common::probe;
 use crate::product::prometheus::{MEMORY, Prometheus, WEB, jobs, rules, tokens};
 use crate::words::Words;
 use crate::yaml::{Node, map, seq};

@@ -32,7 +32,7 @@ use crate::literal::{Duration, Name, Port, Size, Url};
 use crate::model::{Described as _, Meta, RuleFile, Setting, Upgrade};
 use crate::plan::{ClientAccess, Details, Procedure, Workload};
 use crate::product::alertmanager::AlertmanagerRef;
-use crate::product::{never_back, probe};
+use crate::product::common::{never_back, probe};
 use crate::report::Origin;
 use crate::words::Words;
 

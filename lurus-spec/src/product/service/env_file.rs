@@ -3,7 +3,7 @@
 use crate::component::Value;
 use crate::literal::__private::MAX_TEXT_BYTES;
 use crate::literal::EnvName;
-use crate::product::limits::MAX_ENTRIES;
+use crate::product::common::MAX_ENTRIES;
 use crate::product::service::Service;
 use crate::product::service::container::refused;
 use crate::report::Origin;

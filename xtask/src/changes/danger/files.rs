@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use lurus_spec::Compiled;
 use lurus_spec::file_tree::TreePath;
 use lurus_spec::plan::{Cost, Platform as _, Workload};
-use lurus_spec::product::dangers::is_fixed_key;
+use lurus_spec::product::rules::dangers::is_fixed_key;
 use lurus_spec::targets::hosts::Hosts;
 use lurus_spec::targets::k3s::K3s;
 

@@ -4,7 +4,7 @@ use lurus_spec::Compiled;
 use lurus_spec::literal::{Duration, Image, Size};
 use lurus_spec::model::{OptionCost, Upgrade, VersionStep};
 use lurus_spec::plan::{Plan, Workload};
-use lurus_spec::product::dangers::manual_steps;
+use lurus_spec::product::rules::dangers::manual_steps;
 use lurus_spec::record::images::is_unreadable;
 use lurus_spec::record::resized::recorded;
 use lurus_spec::record::supposed::supposed_changes;

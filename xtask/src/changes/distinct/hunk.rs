@@ -1,6 +1,6 @@
 //! Splits a unified diff into runs of changed lines, and finds the section that each is in.
 
-use lurus_spec::product::text::hidden::{line_without_secrets, secret_after};
+use lurus_spec::product::common::secrets::redaction::{line_without_secrets, secret_after};
 use serde::Serialize;
 use similar::TextDiff;
 

@@ -6,7 +6,7 @@ use crate::component::{Check, Cluster, Rule, View, ticked};
 use crate::literal::Duration;
 use crate::model::Setting;
 use crate::product::backups::{Backups, Bucket};
-use crate::product::own_address::{Inside, OWN_ADDRESS};
+use crate::product::common::address::Inside;
 use crate::report::{Diagnostic, Origin, Report};
 
 const ADD: &str = r#"add `.offsite(Bucket::new("https://s3.example.com", "lurus-offsite"))`"#;
@@ -147,15 +147,14 @@ fn unprotected(view: &View<'_>, backups: &Backups) -> Option<Diagnostic> {
 }
 
 /// Warns of buckets that are lost together with the data.
-pub(in crate::product) fn own_addresses(view: &View<'_>, report: &mut Report) {
+pub(in crate::product) fn own_addresses(view: &View<'_>, rule: &Rule, report: &mut Report) {
     for (backups, _) in view.all::<Backups>() {
         let name = &backups.meta.name.value;
         if let Some(bucket) = &backups.s3
             && let Some(place) = inside(view, &bucket.value).filter(Inside::is_cluster)
         {
             report.push(
-                OWN_ADDRESS
-                    .warning(format!("the bucket of `{name}` is lost with the cluster"))
+                rule.warning(format!("the bucket of `{name}` is lost with the cluster"))
                     .primary(bucket.origin.clone(), place.to_string())
                     .help("name a bucket outside the cluster"),
             );
@@ -165,12 +164,11 @@ pub(in crate::product) fn own_addresses(view: &View<'_>, report: &mut Report) {
             && unprotected(view, backups).is_none()
         {
             report.push(
-                OWN_ADDRESS
-                    .warning(format!(
-                        "the off-site copy of `{name}` is lost with the site"
-                    ))
-                    .primary(bucket.origin.clone(), place.to_string())
-                    .help("name a bucket at another site"),
+                rule.warning(format!(
+                    "the off-site copy of `{name}` is lost with the site"
+                ))
+                .primary(bucket.origin.clone(), place.to_string())
+                .help("name a bucket at another site"),
             );
         }
     }

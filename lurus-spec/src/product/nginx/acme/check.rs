@@ -2,7 +2,7 @@
 
 use crate::component::{Check, Rule, View};
 use crate::model::{CertificateName, Setting};
-use crate::product::edge::is_private;
+use crate::product::common::http::edge::is_private;
 use crate::product::nginx::Nginx;
 use crate::report::{Diagnostic, Report};
 

@@ -6,9 +6,9 @@ use super::location::{Location, passes_elsewhere};
 use super::statements;
 use crate::model::Setting;
 use crate::plan::DeniedPath;
+use crate::product::common::http::nginx_syntax::Statement;
 use crate::product::nginx::headers::NO_LOGIN;
 use crate::product::nginx::{Nginx, NginxDirective};
-use crate::product::statement::Statement;
 
 /// The directives that Nginx inherits in this way, and of which some are generated.
 const LISTS: [&str; 5] = [

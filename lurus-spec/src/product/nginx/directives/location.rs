@@ -1,9 +1,9 @@
 //! Which requests an author's `location` takes, and what it does with them.
 
 use super::statements;
+use crate::product::common::http::nginx_syntax::Statement;
 use crate::product::nginx::lower::upstream;
 use crate::product::nginx::{Nginx, VirtualHost};
-use crate::product::statement::Statement;
 
 /// A `location` that clients can request.
 pub(in crate::product::nginx) struct Location<'a> {

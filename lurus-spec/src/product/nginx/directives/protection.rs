@@ -6,9 +6,9 @@ use super::{Written, statements};
 use crate::component::{Check, Rule, View};
 use crate::guarantees::Addresses;
 use crate::guarantees::warning::STATED;
+use crate::product::common::http::nginx_syntax::Statement;
 use crate::product::nginx::policy::{self, Guarded, Policy, Routes, USERS};
 use crate::product::nginx::{Nginx, VirtualHost};
-use crate::product::statement::Statement;
 use crate::report::{Diagnostic, Report};
 
 pub(in crate::product::nginx) const EFFECTIVE: Rule = Rule {

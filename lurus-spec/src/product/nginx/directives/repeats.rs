@@ -7,9 +7,9 @@ use super::inheritance::{Key, key};
 use super::location::passes_elsewhere;
 use crate::component::{Check, Rule, View};
 use crate::model::Setting;
+use crate::product::common::http::nginx_syntax::Statement;
 use crate::product::nginx::access::Proxies;
 use crate::product::nginx::{Nginx, Route, headers};
-use crate::product::statement::Statement;
 use crate::report::Report;
 
 pub(in crate::product::nginx) const GENERATED: Rule = Rule {

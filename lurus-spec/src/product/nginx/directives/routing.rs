@@ -8,9 +8,9 @@ use super::{Written, statements};
 use crate::component::{Check, Rule, View};
 use crate::guarantees::warning::STATED;
 use crate::plan::DeniedPath;
+use crate::product::common::http::nginx_syntax::Statement;
 use crate::product::nginx::policy::{self, Routes};
 use crate::product::nginx::{Nginx, VirtualHost};
-use crate::product::statement::Statement;
 use crate::report::Report;
 
 pub(in crate::product::nginx) const TAKEN: Rule = Rule {

@@ -4,8 +4,8 @@ use crate::component::observe::{Alert, RuleGroup, Severity};
 use crate::component::{Lowering, Site};
 use crate::literal::Duration;
 use crate::plan::{ClientProbe, Text};
+use crate::product::common::probes::failing;
 use crate::product::postgres::citus::Citus;
-use crate::product::probes::failing;
 
 /// Each member of the coordinator writes to all groups through its primary.
 pub(super) fn probes(citus: &Citus, lowering: &Lowering<'_>) -> Vec<ClientProbe> {

@@ -6,8 +6,8 @@ use crate::component::Site;
 use crate::literal::{Duration, Size};
 use crate::model::{Meta, Setting};
 use crate::plan::{Derived, Stop, Workload};
+use crate::product::common::sizing::{HostShare, Smallest};
 use crate::product::postgres::common::ServerParameter;
-use crate::product::share::{HostShare, Smallest};
 
 /// The sizes unless the description says more, and the most that a share takes of a developer's machine.
 const MEMORY: Size = Size::gib(2);

@@ -10,6 +10,7 @@ use crate::plan::{
     MemberSteps, Membership, MembershipContract, Resizing, Resources, Symbol, Text, Tls, Transfer,
     Workload, checked,
 };
+use crate::product::common::{inline_script, probe};
 use crate::product::postgres::common::image::{POSTGRES, recipe, without_anonymous_volume};
 use crate::product::postgres::common::scripts::{self, Databases, Particulars};
 use crate::product::postgres::common::{
@@ -20,7 +21,6 @@ use crate::product::postgres::patroni::configuration::{
     FILE, MOUNT, PATH, bootstrap, configuration, lock, own, platform, quorum, scheme, scope,
 };
 use crate::product::postgres::patroni::{Patroni, Servers, cost, major, move_in, timers};
-use crate::product::{inline_script, probe};
 use crate::words::Words;
 use crate::yaml::Node;
 

@@ -43,6 +43,7 @@ use crate::plan::{
     ClientAccess, Comparison, Details, Encrypted, PlatformService, PortName, Procedure, RoleHolder,
     Rotation, Workload,
 };
+use crate::product::common::probe;
 use crate::product::etcd::EtcdRef;
 use crate::product::postgres::common::image::POSTGRES;
 use crate::product::postgres::common::leftover::LEFTOVERS;
@@ -53,7 +54,6 @@ use crate::product::postgres::common::{
 };
 use crate::product::postgres::patroni::configuration::{FOLLOWS, scope};
 use crate::product::postgres::patroni::slots::{LogicalSlot, SlotName};
-use crate::product::probe;
 use crate::report::Origin;
 use crate::words::Words;
 

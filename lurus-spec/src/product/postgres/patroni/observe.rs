@@ -228,7 +228,7 @@ pub(in crate::product) fn rules(name: &Name, synchronous: bool, store: &str) -> 
 
 pub(super) fn add_probe_alert(group: &mut RuleGroup) {
     let action = "Applications cannot connect or commit. `cargo xtask status` prints the error that they get.";
-    let alert = crate::product::probes::failing("PostgresWritesFail", action);
+    let alert = crate::product::common::probes::failing("PostgresWritesFail", action);
     *group = group
         .clone()
         .procedures(&[("PostgresWritesFail", "no-connections")])

@@ -4,9 +4,9 @@ use crate::component::observe::{Observed, Observer, RuleGroup};
 use crate::component::{Declaration, Endpoint, Lowering, Site};
 use crate::model::Described as _;
 use crate::plan::{ClientProbe, Member, Text};
+use crate::product::common::{inline_script, probes};
 use crate::product::postgres::common::{Postgres as _, SQL};
 use crate::product::postgres::streaming::Streaming;
-use crate::product::{inline_script, probes};
 
 /// Opens the proxy's firewall to the members, and adds the alert if hosts report their probes.
 pub(super) fn declare(declaration: &mut Declaration, streaming: &Streaming, site: &Site<'_>) {

@@ -11,7 +11,7 @@ use crate::plan::{
     Body, ClientAccess, ConfigDir, ConfigFile, Console, Cost, Health, Internal, Kind, Resources,
     Steps, Stop, Symbol, Text, Workload, checked,
 };
-use crate::product::inline_script;
+use crate::product::common::inline_script;
 use crate::product::redis::cluster::{BUS, RedisCluster, growth, layout, membership};
 use crate::product::redis::common::directive;
 use crate::product::redis::common::{AppendSync, Eviction, server, tls};

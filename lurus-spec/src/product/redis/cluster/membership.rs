@@ -5,9 +5,9 @@ use serde_json::json;
 use crate::component::Lowering;
 use crate::literal::Name;
 use crate::plan::{Body, ConfigFile, Cost, MembershipContract, Symbol, Transfer};
+use crate::product::common::{inline_script, quorum_recovery};
 use crate::product::redis::cluster::{BUS, RedisCluster, layout};
 use crate::product::redis::common::tls;
-use crate::product::{inline_script, quorum_recovery};
 use crate::template;
 
 pub(super) fn contract(redis: &RedisCluster, lowering: &Lowering<'_>) -> MembershipContract {

@@ -4,9 +4,9 @@ use serde_json::{Value, json};
 
 use crate::component::Lowering;
 use crate::plan::{Details, Procedure, runbook};
+use crate::product::common::runbook_script;
 use crate::product::redis::cluster::{RedisCluster, layout};
 use crate::product::redis::common::tls;
-use crate::product::runbook_script;
 
 pub(super) fn operations(redis: &RedisCluster, lowering: &Lowering<'_>) -> Vec<Procedure> {
     let name = &redis.meta.name.value;

@@ -4,8 +4,8 @@ use crate::component::observe::RuleGroup;
 use crate::component::{Lowering, Site};
 use crate::literal::Name;
 use crate::plan::{ClientProbe, Symbol};
+use crate::product::common::{inline_script, probes};
 use crate::product::redis::common::tls;
-use crate::product::{inline_script, probes};
 
 pub(super) fn probes(name: &Name, lowering: &Lowering<'_>) -> Vec<ClientProbe> {
     let state = lowering.site.encryption(name);

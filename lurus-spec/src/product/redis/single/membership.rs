@@ -5,9 +5,9 @@ use serde_json::json;
 use crate::component::Lowering;
 use crate::literal::Name;
 use crate::plan::{Details, MembershipContract, Symbol, Transfer};
+use crate::product::common::{inline_script, quorum_recovery, runbook_script};
 use crate::product::redis::common::tls;
 use crate::product::redis::single::{SENTINEL, replicas};
-use crate::product::{inline_script, quorum_recovery, runbook_script};
 
 pub(super) fn contract(name: &Name, lowering: &Lowering<'_>) -> MembershipContract {
     let state = lowering.site.encryption(name);

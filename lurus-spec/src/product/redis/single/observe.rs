@@ -10,9 +10,9 @@ pub(super) fn rules(name: &Name, replicas: bool, is_probed: bool) -> RuleGroup {
         return group;
     }
     let action = "Applications cannot connect or write. `cargo xtask status` prints the error that they get.";
-    group
-        .procedures(&[("RedisWritesFail", "refused")])
-        .alert(crate::product::probes::failing("RedisWritesFail", action))
+    group.procedures(&[("RedisWritesFail", "refused")]).alert(
+        crate::product::common::probes::failing("RedisWritesFail", action),
+    )
 }
 
 fn no_master() -> Alert {

@@ -6,7 +6,7 @@ use crate::component::Lowering;
 use crate::literal::Name;
 use crate::model::Encryption;
 use crate::plan::{Body, ConfigFile, Cost, Order, Symbol, Text, Tls, Workload};
-use crate::product::inline_script;
+use crate::product::common::inline_script;
 use crate::product::redis::common::{CLIENT, tls};
 use crate::product::redis::single::{Redis, SENTINEL};
 use crate::template;

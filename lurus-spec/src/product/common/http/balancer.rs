@@ -9,7 +9,7 @@ use crate::component::{EndpointRef, Lowering, Need, Reached, Rule, View};
 use crate::literal::{Duration, Name};
 use crate::model::Setting;
 use crate::plan::KernelSetting;
-use crate::product::route::Route;
+use crate::product::common::http::route::Route;
 use crate::report::{Origin, Report};
 
 /// The path at which each instance reports its own health.

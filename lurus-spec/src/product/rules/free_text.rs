@@ -1,7 +1,6 @@
 //! Rules for the text of every option of every component.
 
 mod formatted;
-pub mod hidden;
 mod secret;
 
 use std::any::Any;

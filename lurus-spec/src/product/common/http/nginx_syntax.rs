@@ -2,18 +2,18 @@
 
 /// A directive with its arguments, and its block if it has one.
 #[derive(Clone, Debug)]
-pub(super) struct Statement<'a> {
+pub(in crate::product) struct Statement<'a> {
     /// As it was written, up to its `;` or `}`.
-    pub(super) text: &'a str,
+    pub(in crate::product) text: &'a str,
     /// Without their quotes.
-    pub(super) words: Vec<&'a str>,
+    pub(in crate::product) words: Vec<&'a str>,
     /// The text between its braces.
-    pub(super) block: Option<&'a str>,
+    pub(in crate::product) block: Option<&'a str>,
 }
 
 impl<'a> Statement<'a> {
     /// The statements of a text whose quotes and blocks are closed. Text after the last one is ignored: a block may be a script.
-    pub(super) fn parse(text: &'a str) -> Vec<Self> {
+    pub(in crate::product) fn parse(text: &'a str) -> Vec<Self> {
         let (mut all, mut words) = (Vec::new(), Vec::new());
         let (mut at, mut begin, mut opened, mut depth) = (0, 0, 0, 0_usize);
         while let Some(&byte) = text.as_bytes().get(at) {
@@ -41,17 +41,17 @@ impl<'a> Statement<'a> {
         all
     }
 
-    pub(super) fn name(&self) -> &'a str {
+    pub(in crate::product) fn name(&self) -> &'a str {
         self.word(0)
     }
 
     /// Empty if it has fewer words.
-    pub(super) fn word(&self, at: usize) -> &'a str {
+    pub(in crate::product) fn word(&self, at: usize) -> &'a str {
         self.words.get(at).copied().unwrap_or_default()
     }
 
     /// The statements of a block that is part of a site. Other blocks, such as `map`, have none.
-    pub(super) fn children(&self) -> Vec<Self> {
+    pub(in crate::product) fn children(&self) -> Vec<Self> {
         match (self.name(), self.block) {
             ("location" | "if" | "limit_except", Some(block)) => Self::parse(block),
             _ => Vec::new(),
@@ -59,14 +59,14 @@ impl<'a> Statement<'a> {
     }
 
     /// Itself, and its children at any depth.
-    pub(super) fn flattened(&self) -> Vec<Self> {
+    pub(in crate::product) fn flattened(&self) -> Vec<Self> {
         let mut all = vec![self.clone()];
         all.extend(self.children().iter().flat_map(Self::flattened));
         all
     }
 
     /// Its text with other statements in its block.
-    pub(super) fn with_children(&self, children: &[String]) -> String {
+    pub(in crate::product) fn with_children(&self, children: &[String]) -> String {
         let tail = self.block.map_or(0, |block| block.len() + 1);
         let head = &self.text[..self.text.len() - tail];
         format!("{head} {} }}", children.join(" "))
@@ -74,7 +74,7 @@ impl<'a> Statement<'a> {
 }
 
 /// The word with which a text begins, without its quotes, and how many bytes it takes. A quote that is not closed stays.
-pub(super) fn first_word(text: &str) -> (&str, usize) {
+pub(in crate::product) fn first_word(text: &str) -> (&str, usize) {
     let bytes = text.as_bytes();
     let quote = Some(bytes[0]).filter(|first| matches!(first, b'"' | b'\''));
     let (mut at, mut is_in_variable) = (usize::from(quote.is_some()), false);

@@ -2,7 +2,7 @@
 
 use crate::literal::{LiteralError, literal};
 use crate::plan::has_token_characters;
-use crate::product::statement::{Statement, first_word};
+use crate::product::common::http::nginx_syntax::{Statement, first_word};
 
 literal! {
     /// The name of a response header: `X-Frame-Options`.
@@ -158,7 +158,7 @@ fn check_directive(text: &str) -> Result<(), LiteralError> {
 
 impl Page {
     /// The page in parts that Nginx can read between quotes.
-    pub(super) fn parts(&self) -> Vec<String> {
+    pub(in crate::product) fn parts(&self) -> Vec<String> {
         let mut parts = vec![String::new()];
         for c in self.as_str().trim_start_matches('\u{FEFF}').chars() {
             let c = escaped(c.encode_utf8(&mut [0; 4]));
@@ -172,7 +172,7 @@ impl Page {
 }
 
 /// A text as Nginx reads it between double quotes. It has no escape for `$`, so the configuration defines the variable `dollar`.
-pub(super) fn escaped(text: &str) -> String {
+pub(in crate::product) fn escaped(text: &str) -> String {
     let mut all = String::new();
     for c in text.chars() {
         match c {

@@ -7,7 +7,7 @@ use crate::literal::Name;
 use crate::model::Described as _;
 use crate::product::BUILT_IN;
 use crate::product::grafana::Grafana;
-use crate::product::published::Published;
+use crate::product::rules::published_sites::Published;
 use crate::report::Report;
 
 pub(super) const RULES: &[Rule] = &[EXPOSED];

@@ -29,12 +29,12 @@ fn parse(text: &str) -> Option<(u64, Size)> {
 }
 
 impl HostShare {
-    pub(super) fn percent(&self) -> u64 {
+    pub(in crate::product) fn percent(&self) -> u64 {
         parse(self.as_str()).expect("a share was parsed").0
     }
 
     /// This share of a size, rounded down to a multiple of `step`, and at least one of those.
-    pub(super) fn of(&self, whole: Size, step: Size) -> Size {
+    pub(in crate::product) fn of(&self, whole: Size, step: Size) -> Size {
         let (percent, aside) = parse(self.as_str()).expect("a share was parsed");
         let share = u128::from(whole.saturating_sub(aside).bytes()) * u128::from(percent) / 100;
         let steps = u64::try_from(share / u128::from(step.bytes())).unwrap_or(u64::MAX);
@@ -44,18 +44,18 @@ impl HostShare {
 
 /// The least that the hosts of a component have. Its members are equal, because any of them may have to take over.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Smallest<'a> {
+pub(in crate::product) struct Smallest<'a> {
     /// The host with the least memory.
-    pub(super) memory: &'a Host,
+    pub(in crate::product) memory: &'a Host,
     /// The host with the smallest disk.
-    pub(super) disk: &'a Host,
-    pub(super) cores: u32,
-    pub(super) has_solid_state_disks: bool,
+    pub(in crate::product) disk: &'a Host,
+    pub(in crate::product) cores: u32,
+    pub(in crate::product) has_solid_state_disks: bool,
 }
 
 impl<'a> Smallest<'a> {
     /// `None` if the component has no host of this site, which a rule reports.
-    pub(super) fn of(meta: &Meta, site: &Site<'a>) -> Option<Self> {
+    pub(in crate::product) fn of(meta: &Meta, site: &Site<'a>) -> Option<Self> {
         let held = site.described.held.get(&meta.name.value);
         let hosts = || {
             let held = held.into_iter().flat_map(|members| members.values());
@@ -76,14 +76,14 @@ impl<'a> Smallest<'a> {
     }
 
     /// A share of the memory, and how it comes about.
-    pub(super) fn memory(&self, share: &HostShare) -> (Size, String) {
+    pub(in crate::product) fn memory(&self, share: &HostShare) -> (Size, String) {
         let Host { name, memory, .. } = self.memory;
         let why = format!("{share} of the {memory} of {name}, the host with the least memory");
         (share.of(*memory, Size::mib(256)), why)
     }
 
     /// The same for the disk.
-    pub(super) fn disk(&self, share: &HostShare) -> (Size, String) {
+    pub(in crate::product) fn disk(&self, share: &HostShare) -> (Size, String) {
         let Host { name, disk, .. } = self.disk;
         let why = format!("{share} of the {disk} of {name}, the host with the smallest disk");
         (share.of(*disk, Size::gib(1)), why)

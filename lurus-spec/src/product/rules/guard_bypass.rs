@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::component::{Check, EndpointRef, HttpRoute, Rule, View, name_of};
 use crate::product::nginx::RouteAccess;
-use crate::product::published::{Published, begins};
+use crate::product::rules::published_sites::{Published, begins};
 use crate::report::{Diagnostic, Report};
 
 pub(super) const RULES: &[Rule] = &[SECOND_NAME];

@@ -3,7 +3,7 @@
 use crate::model::leaves::short_digest;
 
 /// The URL or the path of a webhook, which is often its only credential. Only its server and short words stay.
-pub(super) fn without_tokens(url: &str) -> String {
+pub(in crate::product) fn without_tokens(url: &str) -> String {
     let is_word = |word: &str| {
         word.len() <= 12
             && word
@@ -14,7 +14,7 @@ pub(super) fn without_tokens(url: &str) -> String {
 }
 
 /// Hides the login of a URL, and some of the words after its server.
-pub(super) fn in_url(url: &str, is_secret: &dyn Fn(&str) -> bool) -> String {
+pub(in crate::product) fn in_url(url: &str, is_secret: &dyn Fn(&str) -> bool) -> String {
     let scheme = url.find("://").filter(|_| !url.starts_with('/'));
     let (scheme, rest) = url.split_at(scheme.map_or(0, |at| at + 3));
     let (server, path) = rest.split_at(rest.find(['/', '?', '#']).unwrap_or(rest.len()));
@@ -33,6 +33,6 @@ pub(super) fn in_url(url: &str, is_secret: &dyn Fn(&str) -> bool) -> String {
     shown
 }
 
-pub(super) fn hidden(text: &str) -> String {
+pub(in crate::product) fn hidden(text: &str) -> String {
     format!("<hidden-{}>", &short_digest(text)[..8])
 }

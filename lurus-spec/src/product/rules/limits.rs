@@ -10,11 +10,10 @@ use crate::literal::__private::MAX_TEXT_BYTES;
 use crate::literal::Size;
 use crate::model::Setting;
 use crate::model::leaves::{Leaves, Nested};
+use crate::product::common::MAX_ENTRIES;
 use crate::product::service::Service;
 use crate::report::{Diagnostic, Origin, Report};
 
-/// Of one option of a component, and of one list of a cluster.
-pub(super) const MAX_ENTRIES: usize = 2_000;
 const MAX_FIELDS: usize = 20_000;
 const MAX_FILE_BYTES: usize = 512 << 10;
 const MAX_COMPONENT_BYTES: usize = 32 << 20;

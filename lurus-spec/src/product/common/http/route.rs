@@ -10,7 +10,9 @@ use crate::literal::{DomainName, Duration, Input, LiteralError, literal};
 use crate::model::leaves::{Leaves, Nested};
 use crate::model::{CertificateName, Refused, Setting, accept, accept_meant};
 use crate::plan::{self, checked};
-use crate::product::http_text::{HeaderName, HeaderValue, LoginName, NginxDirective, Page};
+use crate::product::common::http::literals::{
+    HeaderName, HeaderValue, LoginName, NginxDirective, Page,
+};
 use crate::report::Origin;
 
 literal! {
@@ -75,16 +77,16 @@ fn check_route_path(text: &str) -> Result<(), LiteralError> {
 /// ```
 #[derive(Clone, Debug)]
 pub struct VirtualHost {
-    pub(super) name: DomainName,
-    pub(super) below: bool,
-    pub(super) routes: Vec<Route>,
-    pub(super) denied: Vec<Setting<RoutePath>>,
-    pub(super) redirect: Option<Setting<DomainName>>,
-    pub(super) login: Option<Setting<LoginName>>,
-    pub(super) headers: Vec<Setting<(HeaderName, HeaderValue)>>,
-    pub(super) maintenance: Option<Setting<Page>>,
-    pub(super) directives: Vec<Setting<NginxDirective>>,
-    pub(super) refused: Vec<Refused>,
+    pub(in crate::product) name: DomainName,
+    pub(in crate::product) below: bool,
+    pub(in crate::product) routes: Vec<Route>,
+    pub(in crate::product) denied: Vec<Setting<RoutePath>>,
+    pub(in crate::product) redirect: Option<Setting<DomainName>>,
+    pub(in crate::product) login: Option<Setting<LoginName>>,
+    pub(in crate::product) headers: Vec<Setting<(HeaderName, HeaderValue)>>,
+    pub(in crate::product) maintenance: Option<Setting<Page>>,
+    pub(in crate::product) directives: Vec<Setting<NginxDirective>>,
+    pub(in crate::product) refused: Vec<Refused>,
 }
 
 /// Sends requests whose path begins with `path` to an endpoint. If several routes match, the longest path gets the request.
@@ -351,7 +353,7 @@ impl Route {
 }
 
 impl VirtualHost {
-    pub(super) fn site(&self) -> HttpSite {
+    pub(in crate::product) fn site(&self) -> HttpSite {
         let of_routes = self.routes.iter().flat_map(|route| &route.directives);
         HttpSite {
             name: Some(self.name.clone()),
@@ -377,13 +379,13 @@ impl VirtualHost {
     }
 
     /// Its own user of basic authentication, and those of its routes.
-    pub(super) fn logins(&self) -> impl Iterator<Item = &Setting<LoginName>> {
+    pub(in crate::product) fn logins(&self) -> impl Iterator<Item = &Setting<LoginName>> {
         let of_routes = self.routes.iter().flat_map(|route| &route.login);
         self.login.iter().chain(of_routes)
     }
 
     /// The names that it serves: its own and, if it has them, all below it.
-    pub(super) fn names(&self) -> Vec<CertificateName> {
+    pub(in crate::product) fn names(&self) -> Vec<CertificateName> {
         let below = self.below.then(|| checked(&format!("*.{}", self.name)));
         [checked(self.name.as_str())]
             .into_iter()

@@ -1,7 +1,7 @@
 //! Hides the words of a text that may be secrets. The rest stays readable.
 
-use super::secret::{evidence, has_private_key};
-use crate::product::hidden::{hidden, in_url, without_tokens};
+use super::detection::{evidence, has_private_key};
+use super::digest::{hidden, in_url, without_tokens};
 
 /// The text without what looks like a password or a token. `variable` is the name that the text is assigned to.
 pub(crate) fn without_secrets(variable: Option<&str>, text: &str) -> String {

@@ -1,94 +1,9 @@
-//! Finds secrets in committed text. No finding repeats the text.
+//! Tells whether a text looks like a secret.
 
-use std::collections::BTreeSet;
-
-use crate::component::{Check, FreeText, Part, Rule, TextPlace, View, name_of};
-use crate::literal::{Name, SecretName};
-use crate::report::Report;
-
-pub(super) const PLAIN_SECRET: Rule = Rule {
-    code: "L1213",
-    ensures: "Ensure no variable, file, command or other option contains a secret in plain text.",
-    explain: r#"Text in `spec/` is committed, and so is every file that is generated from it. Everybody who can read the repository would know
-the secret, and it could not be changed without a commit.
-
-Refer to the secret instead. Another component's secret is part of the value that it provides
-(`pg.primary().dsn("billing")`, `nats.url()`). For a secret of the service itself, write
-`.secret("SESSION_SECRET", "session-secret")`. Declare a secret of an outside service with
-`cluster.secret("mail-token")`, and pass it with `.env("MAIL_TOKEN", secret!("mail-token"))`. A secret has one line, so enter a
-private key as `base64 -w0 key.pem` prints it, and let the program decode it.
-
-A URL with a password in a variable or a file is an error, and so is a whole private key in a variable. Everything else is a
-warning: names such as `SMTP_PASS`, settings such as `password=…` and `--token …`, and the prefixes of well-known tokens. If
-the text protects nothing, add `.accept("L1213", "the reason")` to its component."#,
-    source: "OWASP, Secrets Management Cheat Sheet; RFC 3986 section 3.2.1: passwords in the userinfo of a URL",
-    check: Check::Described(check),
-};
-
-fn check(view: &View<'_>, report: &mut Report) {
-    let mut reported = BTreeSet::new();
-    for (component, typed) in super::texts(view) {
-        let Some(why) = evidence(typed.variable(), &typed.text()) else {
-            continue;
-        };
-        let (name, place, is_certain) = (name_of(component), &typed.place, is_certain(&typed));
-        // Services may get their variables from one function.
-        if !reported.insert((typed.origin.clone(), place.to_string(), is_certain)) {
-            continue;
-        }
-        let finding = match is_certain {
-            true => PLAIN_SECRET.error(format!(
-                "{place} of `{name}` contains a secret in plain text"
-            )),
-            false => PLAIN_SECRET
-                .warning(format!(
-                    "{place} of `{name}` may contain a secret in plain text"
-                ))
-                .note("if it is no secret, add `.accept(\"L1213\", \"the reason\")`"),
-        };
-        let finding = finding.primary(typed.origin.clone(), why).hiding_lines();
-        report.push(finding.help(help(component.kind(), name, place)));
-    }
-}
-
-fn is_certain(typed: &FreeText) -> bool {
-    let in_part = |text: &str| match typed.place {
-        TextPlace::Variable(_) => {
-            has_url_password(text) || (has_private_key(text) && text.contains('\n'))
-        }
-        TextPlace::File(_) => has_url_password(text),
-        TextPlace::Option(_) => false,
-    };
-    let mut parts = typed.value.parts().iter();
-    parts.any(|part| matches!(part, Part::Text(text) if in_part(text)))
-}
-
-fn help(kind: &str, component: &Name, place: &TextPlace) -> String {
-    let secret = format!("{component}-key");
-    match place {
-        TextPlace::Variable(variable) => {
-            let named = words(variable.as_str()).join("-").parse::<SecretName>();
-            let secret = named.map_or(secret, |name| name.to_string());
-            format!(
-                "if it comes from a third party, write `cluster.secret(\"{secret}\")`, and here `.env(\"{variable}\", secret!(\"{secret}\"))`; \
-                 if Lurus can generate it, write `.secret(\"{variable}\", \"{secret}\")`; if it belongs to another component, use the value \
-                 of that component"
-            )
-        }
-        TextPlace::File(_) => format!(
-            "write `cluster.secret(\"{secret}\")`, and join it into the text, as in `Value::from(\"key = \") + secret!(\"{secret}\")`; if it \
-             belongs to another component, use the value of that component"
-        ),
-        TextPlace::Option(_) if kind == "service" => format!(
-            "write `cluster.secret(\"{secret}\")` and `.env(\"KEY\", secret!(\"{secret}\"))`; a command can read `$KEY` in `[\"sh\", \"-c\", \"…\"]`"
-        ),
-        TextPlace::Option("receiver") => "end the URL of a webhook before the secret, and add `.token()`, which appends it outside git".to_owned(),
-        TextPlace::Option(_) => "remove it: this option is committed in `generated/`".to_owned(),
-    }
-}
+use crate::component::FreeText;
 
 /// Why a text seems to contain a secret.
-pub(super) fn evidence(variable: Option<&str>, text: &str) -> Option<&'static str> {
+pub(in crate::product) fn evidence(variable: Option<&str>, text: &str) -> Option<&'static str> {
     let is_named = |name| names_secret(name) || names_key(name);
     if has_url_password(text) {
         Some("this URL contains a user and a password")
@@ -106,7 +21,7 @@ pub(super) fn evidence(variable: Option<&str>, text: &str) -> Option<&'static st
 }
 
 /// The words of `SMTP_PASS`, `smtp.pass` or `smtpPass`, in lower case.
-fn words(name: &str) -> Vec<String> {
+pub(in crate::product) fn words(name: &str) -> Vec<String> {
     let mut spaced = String::new();
     for c in name.chars() {
         if c.is_uppercase() && spaced.ends_with(char::is_lowercase) {
@@ -252,7 +167,7 @@ fn has_known_token(text: &str) -> bool {
 }
 
 /// `-----BEGIN RSA PRIVATE KEY-----`
-pub(super) fn has_private_key(text: &str) -> bool {
+pub(in crate::product) fn has_private_key(text: &str) -> bool {
     let mut marks = text.split("-----BEGIN ").skip(1);
     marks.any(|rest| {
         rest.split("-----")
@@ -262,7 +177,7 @@ pub(super) fn has_private_key(text: &str) -> bool {
 }
 
 /// `scheme://user:password@…`
-fn has_url_password(text: &str) -> bool {
+pub(in crate::product) fn has_url_password(text: &str) -> bool {
     text.split("://").skip(1).any(|rest| {
         let ends = |c: char| c.is_whitespace() || "/?#,\"".contains(c);
         let authority = rest.split(ends).next().unwrap_or(rest);

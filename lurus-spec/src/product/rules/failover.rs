@@ -5,15 +5,15 @@
 
 use std::any::Any;
 
-use super::consul::Consul;
-use super::etcd::Etcd;
-use super::haproxy::HaProxy;
-use super::nats::Nats;
-use super::postgres::{Citus, Patroni};
-use super::redis::{Redis, RedisCluster};
-use super::vip::Vip;
 use crate::component::{Component, Declaration, Pause, Promotion, Site};
 use crate::literal::{Duration, Name};
+use crate::product::consul::Consul;
+use crate::product::etcd::Etcd;
+use crate::product::haproxy::HaProxy;
+use crate::product::nats::Nats;
+use crate::product::postgres::{Citus, Patroni};
+use crate::product::redis::{Redis, RedisCluster};
+use crate::product::vip::Vip;
 
 /// `None` if the component has no failover that Lurus knows.
 pub(crate) fn pause_of(component: &dyn Component, site: &Site<'_>) -> Option<Pause> {
@@ -51,7 +51,7 @@ pub(crate) fn promotions_of(
 
 /// How long HAProxy takes to close connections to a silent server of this NATS; `None` if its clients connect directly.
 /// It is here because HAProxy knows NATS, which therefore cannot know HAProxy.
-pub(super) fn proxy_delay(nats: &Name, site: &Site<'_>) -> Option<Duration> {
+pub(in crate::product) fn proxy_delay(nats: &Name, site: &Site<'_>) -> Option<Duration> {
     let platform = site.platform.map(|on| on.platform);
     let all = site.described.components_on(platform).into_iter();
     all.filter_map(|one| (one as &dyn Any).downcast_ref::<HaProxy>())
