@@ -479,7 +479,7 @@ fn no_package_depends_on_the_clusters_of_this_repository() {
     let mut read = 0;
     for manifest in manifests {
         let text = fs::read_to_string(manifest.path()).expect("a manifest is UTF-8");
-        let starts_it = manifest.path() == Path::new("../tests/xtask/Cargo.toml");
+        let starts_it = manifest.path() == Path::new("../tests/cluster/Cargo.toml");
         assert!(
             starts_it || !text.contains("lurus-example"),
             "{:?}",
@@ -488,7 +488,7 @@ fn no_package_depends_on_the_clusters_of_this_repository() {
         read += 1;
     }
     // The long test that starts the example takes it through the one function that every description has.
-    for file in sources(Path::new("../tests/xtask")) {
+    for file in sources(Path::new("../tests/cluster")) {
         let text = fs::read_to_string(&file).expect("a source is UTF-8");
         let rest = text.replace("lurus_example::clusters()", "");
         assert!(!rest.contains("lurus_example"), "{file:?}");

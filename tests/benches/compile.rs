@@ -1,7 +1,7 @@
 //! How long it takes to compile: the clusters of this repository for every target, a growing cluster for one target,
 //! and the loss analysis of a thousand hosts.
 //!
-//! `cargo bench --package lurus-benches --bench compile`
+//! `cargo bench --package lurus-tests --features criterion --bench compile`
 //!
 //! What an author waits for, the first `gen` and the way from an edit to its diff, is measured by
 //! `tests/benches/build.sh`.

@@ -1,7 +1,7 @@
 //! How close the compiler comes to the least that its output costs: a plain program that knows every file already, and only
 //! puts the texts together with the same trees and maps. And how its time grows with the number of hosts.
 //!
-//! `cargo bench --package lurus-benches --bench limit`
+//! `cargo bench --package lurus-tests --bench limit`
 
 mod agents;
 

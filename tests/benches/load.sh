@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
 # Puts the template's cluster under load, on three hosts of 16 GiB with 2.2 GB of data. PostgreSQL runs in turn with its generated settings and
-# with those of PGTune's rules, and the edge in turn with a minimal Nginx. Needs what `tests/rollout/machines.sh` needs, wrk and an idle machine.
+# with those of PGTune's rules, and the edge in turn with a minimal Nginx. Needs what `tests/cluster/hosts/machines.sh` needs, wrk and an idle machine.
 # `hosts.sh` says how to keep the hosts, and repeat a scenario. Each figure is the median of ROUNDS runs of LASTING seconds.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-# shellcheck source=tests/rollout/hosts.sh
-. tests/rollout/hosts.sh
+# shellcheck source=tests/cluster/hosts/hosts.sh
+. tests/cluster/hosts/hosts.sh
 export LC_NUMERIC=C
 # shellcheck disable=SC2034
 program=shop-edited package=tests/shop scenarios=(start fill against_pgtune costs edge)

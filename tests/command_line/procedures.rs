@@ -1,4 +1,4 @@
-//! The runner of procedures and its commands, with the component of `ledger.rs`. `tests/rollout/restore.sh` has the real stores.
+//! The runner of procedures and its commands, with the component of `ledger.rs`. `tests/cluster/hosts/restore.sh` has the real stores.
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt as _;

@@ -1,4 +1,4 @@
-//! Secrets in the repository, with the real `age` and real git. `tests/rollout/team.sh` has the same on running hosts.
+//! Secrets in the repository, with the real `age` and real git. `tests/cluster/hosts/team.sh` has the same on running hosts.
 
 mod deploys;
 mod merges;

@@ -1,4 +1,4 @@
-//! What follows from the source of a database, on hosts and K3S. `tests/xtask` runs a move on the local Docker.
+//! What follows from the source of a database, on hosts and K3S. `tests/cluster` runs a move on the local Docker.
 
 use lurus_spec::Compiled;
 use lurus_spec::prelude::*;

@@ -3,10 +3,10 @@
 use std::path::Path;
 use std::process::Command;
 
-use descriptions::V0_4;
 use fs_err as fs;
 use tempfile::TempDir;
 
+use crate::descriptions::V0_4;
 use crate::repository::{Repository, printed, unpack};
 
 /// Runs the generated ACME client with its folders below `root`, and returns its warnings. It asks no CA for an example domain.

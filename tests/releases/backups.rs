@@ -8,8 +8,8 @@ use tempfile::TempDir;
 
 use crate::repository::{printed, unpack};
 
-const ARCHIVE: &str = "../../lurus-spec/src/product/postgres/common/archive";
-const BACKUPS: &str = "../../lurus-spec/src/product/backups/files";
+const ARCHIVE: &str = "../lurus-spec/src/product/postgres/common/archive";
+const BACKUPS: &str = "../lurus-spec/src/product/backups/files";
 
 #[track_caller]
 fn python(folder: &Path, arguments: &[&str]) -> String {
@@ -26,7 +26,7 @@ fn with_programs(fixture: &str) -> TempDir {
     unpack(fixture, root);
     let volume = root.join("volume");
     fs::create_dir_all(&volume).unwrap();
-    for file in [ARCHIVE, BACKUPS, "shelf"]
+    for file in [ARCHIVE, BACKUPS, "releases/shelf"]
         .map(fs::read_dir)
         .into_iter()
         .flat_map(Result::unwrap)

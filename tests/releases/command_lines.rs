@@ -14,7 +14,7 @@ fn every_documented_command_line_parses() {
         shell.arg(env!("CARGO_BIN_EXE_upgraded"));
         shell.current_dir(&nowhere).env_clear();
         shell.env("PATH", nowhere.path());
-        shell.env("RELEASE", descriptions::V0_7.commit);
+        shell.env("RELEASE", crate::descriptions::V0_7.commit);
         let output = shell.output().unwrap();
         let errors = String::from_utf8(output.stderr).unwrap();
         (output.status.code(), errors)

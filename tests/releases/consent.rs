@@ -1,13 +1,13 @@
 //! `consent/` of 0.6.0, and of 0.7.0, which added `never-deployed`.
 
-use descriptions::{Release, V0_6, V0_7};
 use fs_err as fs;
 use walkdir::WalkDir;
 
+use crate::descriptions::{Release, V0_6, V0_7};
 use crate::repository::Repository;
 
 fn fixture(release: Release) -> String {
-    format!("{}/consent", release.commit)
+    format!("releases/{}/consent", release.commit)
 }
 
 /// An upgraded repository, whose last commit had the older Redis of the consent.

@@ -7,9 +7,6 @@
     reason = "the templates were crates, and name every component"
 )]
 
-// The inventories and the literal macros refer to this name.
-extern crate lurus as lurus_spec;
-
 #[path = "82207c0/spec/lib.rs"]
 mod v0_1;
 #[path = "ffced69d/spec/lib.rs"]

@@ -1,8 +1,8 @@
 //! The journals and the history that a release left on hosts, in `COMMIT/state/`. Each journal is of a restore that failed halfway.
 
-use descriptions::{Release, V0_4, V0_5, V0_6};
 use fs_err as fs;
 
+use crate::descriptions::{Release, V0_4, V0_5, V0_6};
 use crate::repository::Repository;
 
 const RESTORE: &str = "restore shop pg --on hosts --to 2026-12-20T14:05:00Z";
@@ -14,7 +14,7 @@ fn on_hosts(release: Release, line: &str, code: i32) -> String {
     for host in ["node-1", "node-2", "node-3"] {
         let state = repository.host(host).join("shop.state");
         fs::create_dir_all(&state).unwrap();
-        for file in fs::read_dir(format!("{}/state", release.commit)).unwrap() {
+        for file in fs::read_dir(format!("releases/{}/state", release.commit)).unwrap() {
             let file = file.unwrap();
             fs::copy(file.path(), state.join(file.file_name())).unwrap();
         }

@@ -1,7 +1,6 @@
 //! The files and the state that `rollout.sh` of a release left on a host, taken over by today's script.
 
-use descriptions::{Release, V0_2, V0_3, V0_7};
-
+use crate::descriptions::{Release, V0_2, V0_3, V0_7};
 use crate::repository::{Repository, unpack};
 
 /// Brings today's files to a host without containers, whose root is `host/`. `rollout WORD` runs the script there.

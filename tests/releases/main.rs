@@ -4,6 +4,7 @@ mod acme;
 mod backups;
 mod command_lines;
 mod consent;
+mod descriptions;
 mod generated;
 mod hosts;
 mod identities;

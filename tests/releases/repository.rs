@@ -3,10 +3,11 @@
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
-use descriptions::Release;
 use flate2::read::GzDecoder;
 use fs_err as fs;
 use tempfile::TempDir;
+
+use crate::descriptions::Release;
 
 pub(crate) struct Repository {
     release: Release,
@@ -25,7 +26,7 @@ impl Repository {
     pub(crate) fn empty(release: Release) -> Self {
         let folder = TempDir::new().unwrap();
         fs::create_dir(folder.path().join("clone")).unwrap();
-        let double = fs::canonicalize("ssh.sh").unwrap();
+        let double = fs::canonicalize("releases/ssh.sh").unwrap();
         for tool in ["ssh", "sudo", "timeout"] {
             fs::os::unix::fs::symlink(&double, folder.path().join(tool)).unwrap();
         }
@@ -50,7 +51,7 @@ impl Repository {
         const FUNCTIONS: &str = r#"PATH=$HOME:$PATH
             xtask() { "$PROGRAM" --generated generated "$@"; }
             commit() { git init -q; git add -A; git -c user.name=test -c user.email=test@example.com commit -qm change --allow-empty; }"#;
-        let root = fs::canonicalize(self.release.root).unwrap();
+        let root = fs::canonicalize(format!("releases/{}", self.release.root)).unwrap();
         let mut shell = Command::new("sh");
         shell.args(["-ec", &format!("{FUNCTIONS}\n{script}")]);
         shell.current_dir(self.path("")).env_clear();
@@ -90,7 +91,7 @@ impl Repository {
 
 /// Unpacks `NAME.tar.gz`.
 pub(crate) fn unpack(name: &str, into: &Path) {
-    let archive = fs::File::open(format!("{name}.tar.gz")).unwrap();
+    let archive = fs::File::open(format!("releases/{name}.tar.gz")).unwrap();
     let mut archive = tar::Archive::new(GzDecoder::new(archive));
     archive.unpack(into).unwrap();
 }

@@ -2,8 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use descriptions::{V0_2, V0_7};
-
+use crate::descriptions::{V0_2, V0_7};
 use crate::repository::{Repository, unpack};
 
 const SECRETS: &str = "xtask secrets shop --on hosts --ignore-unreachable";

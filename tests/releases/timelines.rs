@@ -1,9 +1,9 @@
 //! What 0.7.0 has recorded of a promotion to timeline 4: two placeholders in `pg_wal`, and its keys in Patroni's configuration.
 
-use descriptions::V0_7;
 use fs_err as fs;
 use serde_json::Value;
 
+use crate::descriptions::V0_7;
 use crate::repository::Repository;
 
 /// A member on timeline 1. Its `curl` reads `patroni.json`, and writes a change into `changed.json`.
@@ -21,7 +21,7 @@ const MEMBER: &str = r#". "$(find generated/shop/hosts/node-1 -name member.sh)"
 fn its_timeline_is_not_taken_again_and_its_placeholders_are_known() {
     let repository = Repository::of(V0_7);
     repository.upgrade();
-    for file in fs::read_dir("dc31c1b1/timelines").unwrap() {
+    for file in fs::read_dir("releases/dc31c1b1/timelines").unwrap() {
         let file = file.unwrap();
         fs::copy(file.path(), repository.path("").join(file.file_name())).unwrap();
     }

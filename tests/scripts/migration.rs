@@ -1,4 +1,4 @@
-//! Runs the script of a migration against a double of Docker. `tests/rollout/shop.sh` runs it on real hosts.
+//! Runs the script of a migration against a double of Docker. `tests/cluster/hosts/shop.sh` runs it on real hosts.
 
 use std::fs;
 

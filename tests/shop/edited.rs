@@ -1,4 +1,4 @@
-//! The clusters of `lurus new shop`, with the edits of the inventory that `tests/rollout/shop.sh` makes.
+//! The clusters of `lurus new shop`, with the edits of the inventory that `tests/cluster/hosts/shop.sh` makes.
 //!
 //! In: variables. `SSH_PORT` and `OPEN_PORT` are `ssh_port` and one of `open_ports` of node-3, and `WEB_IMAGE` is the image `web`.
 //! `NATS_IMAGE` adds the applications for drivers that the template has no values for.

@@ -1,4 +1,4 @@
-//! The template with the line that adds `k3s`, for `tests/rollout/kubectl.sh`.
+//! The template with the line that adds `k3s`, for `tests/cluster/kubernetes/kubectl.sh`.
 //!
 //! Stage 0 changes nothing else. From stage 1 on it has the tutorial's application, whose release is the variable `RELEASE`.
 //! Stage 2 adds everyday edits. With `MIGRATION`, that is the migration's shell command, and with `CRASHES`, the application exits.

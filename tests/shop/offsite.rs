@@ -1,4 +1,4 @@
-//! For `tests/rollout/offsite.sh`: PostgreSQL and Redis on one host, and their backups on another.
+//! For `tests/cluster/hosts/offsite.sh`: PostgreSQL and Redis on one host, and their backups on another.
 
 use lurus::authoring::ImagePin;
 use lurus::prelude::*;

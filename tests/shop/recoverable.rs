@@ -1,4 +1,4 @@
-//! For `tests/rollout/restore.sh`: one store of each kind with backups in a bucket.
+//! For `tests/cluster/hosts/restore.sh`: one store of each kind with backups in a bucket.
 
 use lurus::authoring::{DiskKind, HostName, Ip};
 use lurus::authoring::{Host, ImagePin};

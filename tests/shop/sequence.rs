@@ -1,4 +1,4 @@
-//! The two clusters of `tests/sequence`, which edits `spec/settings` in place of Rust, so that no step waits for rustc.
+//! The two clusters of `tests/cluster/sequence`, which edits `spec/settings` in place of Rust, so that no step waits for rustc.
 //! The last release compiles this file too, with `tests/releases/missing.rs`.
 
 // The literal macros refer to this name.

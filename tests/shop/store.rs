@@ -1,4 +1,4 @@
-//! The Django application of `tests/rollout/application/django`, as a second application of the cluster.
+//! The Django application of `tests/cluster/hosts/application/django`, as a second application of the cluster.
 
 use std::any::Any;
 

@@ -1,4 +1,4 @@
-//! The edits that `docs/tutorial.md` asks for, so that `tests/local/tutorial.sh` needs no compiler.
+//! The edits that `docs/tutorial.md` asks for, so that `tests/cluster/local/tutorial.sh` needs no compiler.
 
 use std::any::Any;
 
@@ -23,7 +23,7 @@ pub(crate) fn with_application(mut shop: Cluster, release: &str) -> Cluster {
             .user(999)
             .port("http", 8000)
             .command(["perl", "/app/server.pl"])
-            .file("/app/server.pl", include_str!("../local/server.pl"))
+            .file("/app/server.pl", include_str!("../cluster/local/server.pl"))
             .file("/app/database", dsn.clone())
             .writes("/var/lib/postgresql")
             .env("DATABASE_URL", dsn.clone())

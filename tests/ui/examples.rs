@@ -25,10 +25,10 @@ const FRESH: &str = r#"
 
 #[test]
 fn the_examples_of_the_manual_compile_in_the_template() {
-    let docs = fs::read_dir("../../docs")
+    let docs = fs::read_dir("../docs")
         .unwrap()
         .map(|entry| entry.unwrap().path());
-    let readmes = ["../../README.md", "../../xtask/lurus/template/README.md"];
+    let readmes = ["../README.md", "../xtask/lurus/template/README.md"];
     let mut pages: BTreeSet<PathBuf> = docs.chain(readmes.map(PathBuf::from)).collect();
     // `tests/user_component` compiles the examples of that page, which are parts of components.
     pages.retain(|page| {

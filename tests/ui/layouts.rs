@@ -34,7 +34,7 @@ fn main() {
 fn is_fine(description: &str, site: Layout) {
     let files = ["images", "production", "staging"].map(|name| {
         let path = format!("spec/{name}.toml");
-        let text = fs::read_to_string(format!("../../xtask/lurus/template/{path}")).unwrap();
+        let text = fs::read_to_string(format!("../xtask/lurus/template/{path}")).unwrap();
         let bytes = site.apply(&path, &text).into_bytes();
         File { path, bytes }
     });

@@ -21,10 +21,10 @@ generate() {
 # generate_at COMMIT FOLDER: with today's list of clusters, and that commit's template and compiler.
 generate_at() (
     rm -rf "$work/source"
-    mkdir -p "$work/source/tests/xtask/starts"
+    mkdir -p "$work/source/tests/cluster/starts"
     # With the times of the commit, cargo would take the build of another one for fresh.
     git archive "$1" -- . ':!generated' | tar -xmC "$work/source"
-    for file in tests/variants/main.rs tests/xtask/starts/clusters.rs; do cp "$file" "$work/source/$file"; done
+    for file in tests/variants/main.rs tests/cluster/starts/clusters.rs; do cp "$file" "$work/source/$file"; done
     cd "$work/source"
     generate "$work/build" "$2"
 )

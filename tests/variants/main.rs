@@ -2,7 +2,7 @@
 //!
 //! `compare.sh` also builds this program with earlier commits, so it uses only what the last release has.
 
-#[path = "../xtask/starts/clusters.rs"]
+#[path = "../cluster/starts/clusters.rs"]
 #[expect(
     dead_code,
     reason = "the example has the products of the other clusters"

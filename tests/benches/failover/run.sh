@@ -5,8 +5,8 @@ set -euo pipefail
 cd "$(dirname "$0")/../../.."
 work=$(mktemp -d)
 trap 'rm -rf --one-file-system "$work"' EXIT
-# shellcheck source=tests/rollout/repository.sh
-. tests/rollout/repository.sh
+# shellcheck source=tests/cluster/hosts/repository.sh
+. tests/cluster/hosts/repository.sh
 program=shop-edited package=tests/shop
 
 python3 -m pip install --quiet --disable-pip-version-check --root-user-action=ignore --no-compile --target "$work/python" \

@@ -12,7 +12,7 @@ expect() {
     [[ $got == $1 ]] || fail "${*:2}: expected $1, got $got"
 }
 
-drivers=$("$root/tests/rollout/application/go/build.sh")
+drivers=$("$root/tests/cluster/hosts/application/go/build.sh")
 sed --in-place --regexp-extended 's/10\.0\.[0-9.]+/127.0.0.1/' pgbouncer.ini
 echo '"app" "secret"' >userlist.txt
 echo 'SELECT * FROM orders WHERE id = :client_id' >prepared.sql

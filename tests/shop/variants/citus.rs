@@ -1,4 +1,4 @@
-//! For `tests/local/citus.sh`: Citus on `CITUS_IMAGE`, with `WORKERS` worker groups, TLS and backups.
+//! For `tests/cluster/local/citus.sh`: Citus on `CITUS_IMAGE`, with `WORKERS` worker groups, TLS and backups.
 
 use lurus::authoring::{Host, ImagePin, Network};
 use lurus::prelude::*;

@@ -1,4 +1,4 @@
-//! For `tests/rollout/moved_stores.sh`: Redis with Sentinel, and Citus if `CITUS_IMAGE` is set, on the hosts in `NODES`.
+//! For `tests/cluster/hosts/moved_stores.sh`: Redis with Sentinel, and Citus if `CITUS_IMAGE` is set, on the hosts in `NODES`.
 //! `NATS_SERVERS` and `CONSUL_SERVERS` add these stores on so many of the first hosts.
 
 use lurus::authoring::{Host, ImagePin};

@@ -1,4 +1,4 @@
-//! The operations of `tests/sequence` as plans: the real planners, without hosts.
+//! The operations of `tests/cluster/sequence` as plans: the real planners, without hosts.
 //!
 //! Each operation is cut after each step. It is then repeated, or reverted, or a host dies, and returns or is replaced. Each such
 //! case has to converge by the commands that refusals print. The checker's replay gives the next state.

@@ -1,4 +1,4 @@
-//! Tests of `login.sh`. `tests/rollout/logins.sh` has real shells behind a real sshd.
+//! Tests of `login.sh`. `tests/cluster/hosts/logins.sh` has real shells behind a real sshd.
 
 use std::process::{Command, Output};
 

@@ -1,4 +1,4 @@
-//! No store is without a probe, an alert for it, and a row in `status`. `tests/rollout/probes.sh` runs them.
+//! No store is without a probe, an alert for it, and a row in `status`. `tests/cluster/hosts/probes.sh` runs them.
 
 use std::collections::BTreeSet;
 
