@@ -1,7 +1,7 @@
 //! Writes the handles by which `spec/` names its hosts, networks and images.
 
-// Cargo.toml names these only for their features.
-use {syn as _, syn_2 as _};
+// Cargo.toml names it only for its features.
+use syn as _;
 
 fn main() {
     lurus::build();
