@@ -97,6 +97,9 @@ pub(crate) fn describe(mut cluster: Cluster, layout: &Layout<'_>) -> Cluster {
     let monitoring = monitoring(&mut cluster, layout);
     // Hosts have no liveness probes: a hung instance gets no requests, and alerts fire until someone restarts it.
     cluster.omit(TargetFeature::Liveness, "hosts");
+    // For programs outside the cluster, such as the end-to-end test.
+    cluster.connection_files(&applications.gateway);
+    cluster.connection_files(&applications.new_api);
 
     let claim = |loss: Loss| {
         loss.except(&applications.sync)
@@ -107,6 +110,8 @@ pub(crate) fn describe(mut cluster: Cluster, layout: &Layout<'_>) -> Cluster {
             .except(&monitoring.grafana)
     };
     cluster
+        .book(Language::English)
+        .book(Language::Chinese)
         // Only the site's hosts and operators are on these networks, so members use plaintext.
         // For TLS to every store, add `.encryption(Encryption::Required)` here.
         .trusts(layout.app_network)
@@ -132,7 +137,7 @@ fn data(cluster: &mut Cluster, layout: &Layout<'_>) -> Data {
     let redis = cluster.add(
         RedisCluster::new("redis")
             .stack("redis-cluster")
-            .on(layout.redis.iter().copied())
+            .on(layout.redis)
             .shards(3)
             .replicas(1)
             .max_memory(layout.redis_memory),
@@ -140,7 +145,7 @@ fn data(cluster: &mut Cluster, layout: &Layout<'_>) -> Data {
     let nats = cluster.add(
         Nats::new("nats")
             .stack("nats-cluster")
-            .on(layout.nats.iter().copied())
+            .on(layout.nats)
             .stream(
                 Stream::new("USAGE")
                     .subject("usage.>")
@@ -158,7 +163,7 @@ fn data(cluster: &mut Cluster, layout: &Layout<'_>) -> Data {
     let proxy = cluster.add(
         HaProxy::new("nats-proxy")
             .stack("nats-cluster")
-            .on(layout.app.iter().copied())
+            .on(layout.app)
             .nats(&nats, 4223)
             .stats_port(8405)
             .memory("128MiB"),
@@ -169,7 +174,7 @@ fn data(cluster: &mut Cluster, layout: &Layout<'_>) -> Data {
         ClickHouse::new("clickhouse")
             .stack("monitoring")
             .network(layout.monitoring_network)
-            .on(layout.monitoring.last().copied())
+            .on(layout.monitoring.last())
             .database("lurus_logs")
             .retention("30d")
             .disk(layout.log_disk)
@@ -186,15 +191,11 @@ fn data(cluster: &mut Cluster, layout: &Layout<'_>) -> Data {
 
 /// PostgreSQL under Patroni, with HAProxy and PgBouncer on each application host.
 fn postgres(cluster: &mut Cluster, layout: &Layout<'_>) -> (PatroniRef, PgBouncerRef) {
-    let etcd = cluster.add(
-        Etcd::new("etcd")
-            .stack("pg-ha")
-            .on(layout.database.iter().copied()),
-    );
+    let etcd = cluster.add(Etcd::new("etcd").stack("pg-ha").on(layout.database));
     let pg = cluster.add(
         Patroni::new("pg")
             .stack("pg-ha")
-            .on(layout.database.iter().copied())
+            .on(layout.database)
             .etcd(&etcd)
             .role("lurus")
             .database("lurus_billing")
@@ -207,13 +208,13 @@ fn postgres(cluster: &mut Cluster, layout: &Layout<'_>) -> (PatroniRef, PgBounce
     cluster.add(
         HaProxy::new("haproxy")
             .stack("pg-ha")
-            .on(layout.app.iter().copied())
+            .on(layout.app)
             .postgres(&pg),
     );
     let pool = cluster.add(
         PgBouncer::new("pgbouncer")
             .stack("pg-ha")
-            .on(layout.app.iter().copied())
+            .on(layout.app)
             .postgres(&pg)
             // new-api keeps more connections open than the server has.
             .session_mode(false)
@@ -269,7 +270,7 @@ fn applications(cluster: &mut Cluster, layout: &Layout<'_>, data: &Data) -> Appl
         real_or_placeholder(&inventory, name, image)
             .stack("app-cluster")
             .network(layout.app_network)
-            .on(layout.app.iter().copied())
+            .on(layout.app)
             // Their images set no user, and pods may not run as root.
             .user(10001)
             .port("http", port)
@@ -320,7 +321,7 @@ fn applications(cluster: &mut Cluster, layout: &Layout<'_>, data: &Data) -> Appl
         Service::new("new-api", images::NEW_API)
             .stack("app-cluster")
             .network(layout.app_network)
-            .on(layout.app.iter().copied())
+            .on(layout.app)
             // Otherwise it exits, because it cannot create its log folder in the read-only `/data`. The image runs it as root.
             .command(["--log-dir="])
             .user(1000)
@@ -367,7 +368,7 @@ fn edge(cluster: &mut Cluster, layout: &Layout<'_>, applications: &Applications)
         Caddy::new("caddy")
             .stack("edge")
             .network(layout.app_network)
-            .on(layout.app.iter().copied())
+            .on(layout.app)
             .with(Route::new("/", applications.gateway.http()).streaming()),
     );
     // Besides `/v1/`, the gateway serves `/v1beta/`, `/responses` and `/chat/completions`.
@@ -378,17 +379,16 @@ fn edge(cluster: &mut Cluster, layout: &Layout<'_>, applications: &Applications)
         Nginx::new("nginx")
             .stack("edge")
             .network(layout.app_network)
-            .on(layout.app.iter().copied())
+            .on(layout.app)
             .certificate(Certificate::new("lurus-cn").covers("*.lurus.cn"))
             // A request is kept until the model answers, so a few large ones would fill the memory.
-            .buffer_on_disk()
             .serves(VirtualHost::new("api.lurus.cn").with(new_api))
             .serves(VirtualHost::new("ai.lurus.cn").with(gateway)),
     );
     let vip = cluster.add(
         Vip::new("vip", ip!("10.0.0.100"))
             .network(layout.app_network)
-            .on(layout.app.iter().copied())
+            .on(layout.app)
             .leads_to(&nginx)
             .interface("eth0"),
     );
@@ -400,7 +400,7 @@ fn edge(cluster: &mut Cluster, layout: &Layout<'_>, applications: &Applications)
 fn discovery(cluster: &mut Cluster, layout: &Layout<'_>) {
     let consul = cluster.add(
         Consul::new("consul")
-            .on(layout.nats.iter().copied())
+            .on(layout.nats)
             .agents(layout.besides(layout.nats))
             .may_be_lost("agents register all instances again, and nothing uses the KV store")
             .ui(),
@@ -428,13 +428,13 @@ fn monitoring(cluster: &mut Cluster, layout: &Layout<'_>) -> Monitoring {
         Alertmanager::new("alertmanager")
             .stack(stack)
             .network(layout.monitoring_network)
-            .on(layout.monitoring.iter().copied()),
+            .on(layout.monitoring),
     );
     let prometheus = cluster.add(
         Prometheus::new("prometheus")
             .stack(stack)
             .network(layout.monitoring_network)
-            .on(layout.monitoring.iter().copied().take(2))
+            .on(layout.monitoring.take(2))
             .alertmanager(&alertmanager)
             .rule_files(alert_rules())
             .retention("15d")
@@ -444,7 +444,7 @@ fn monitoring(cluster: &mut Cluster, layout: &Layout<'_>) -> Monitoring {
         Grafana::new("grafana")
             .stack(stack)
             .network(layout.monitoring_network)
-            .on(layout.monitoring.last().copied())
+            .on(layout.monitoring.last())
             // Port 3000 is new-api's.
             .port(3001)
             // Grafana 12 can outgrow the default once dashboards are in use.
@@ -456,7 +456,7 @@ fn monitoring(cluster: &mut Cluster, layout: &Layout<'_>) -> Monitoring {
         Prometheus::new("federation")
             .stack(stack)
             .network(layout.monitoring_network)
-            .on(layout.monitoring.last().copied())
+            .on(layout.monitoring.last())
             .port(9091)
             .federating(&prometheus)
             .retention("180d")

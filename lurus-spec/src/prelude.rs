@@ -12,8 +12,8 @@ pub use crate::literal::{
     SecretName, Size, Url,
 };
 pub use crate::model::{
-    Accept as _, Certificate, ComponentRef, Encryption, HostRef, ImageRef, Inventory, Key, Loss,
-    NetworkRef, Recovery, TargetFeature,
+    Accept as _, Certificate, ComponentRef, Encryption, HostList as _, HostRef, ImageRef,
+    Inventory, Key, Loss, NetworkRef, Recovery, TargetFeature,
 };
 pub use crate::product::alertmanager::{Alertmanager, Receiver};
 pub use crate::product::backups::{Backups, Bucket};

@@ -192,7 +192,8 @@ impl Record {
             kept,
             monitors,
             accepted,
-            development,
+            // It follows from `disposable`.
+            development: _,
             without_failover,
             disposable,
             may_be_lost,
@@ -309,8 +310,6 @@ impl Record {
         }
         if let Some(origin) = disposable {
             say("disposable", true.to_string(), origin);
-        } else if *development {
-            say("development", true.to_string(), &name.origin);
         }
         for (what, target) in omitted {
             let on = &target.value;

@@ -18,12 +18,12 @@ fn clusters() -> Vec<Cluster> {
         Err(_) if std::env::var("OPEN").is_ok() => vec![open_cache()],
         Err(_) if std::env::var("KEYS").is_ok() => vec![keys()],
         Err(_) if std::env::var("LEDGER").is_ok() => {
-            vec![bank("bank"), bank("bank-staging").development()]
+            vec![bank("bank"), bank("bank-staging").disposable()]
         }
         Err(_) if std::env::var("SAFEGUARDS").is_ok() => {
             vec![
                 shop("shop"),
-                shop("shop-staging").without_target("local").development(),
+                shop("shop-staging").without_target("local").disposable(),
             ]
         }
         Err(_) if has("small") => vec![stores(), cache()],
@@ -50,7 +50,7 @@ fn open_cache() -> Cluster {
 /// `shop`, or the same under a new name, with one secret of each kind.
 fn team(name: &str) -> Cluster {
     let mut cluster = empty(name)
-        .development()
+        .disposable()
         .may_be_lost("only tests write to it")
         .encryption(Encryption::Required);
     if name != "shop" {
@@ -87,7 +87,7 @@ fn team(name: &str) -> Cluster {
 fn keys() -> Cluster {
     let (node, domain) = ([hosts::NODE_1], "shop.example.com");
     let mut cluster = empty("keys")
-        .development()
+        .disposable()
         .may_be_lost("only tests write to it")
         .encryption(Encryption::Required);
     let cache = cluster.add(Redis::new("cache").on(node));
@@ -225,7 +225,7 @@ fn empty(name: &str) -> Cluster {
 fn cache() -> Cluster {
     // It names the same hosts, and both only ever run on one engine.
     let mut cluster = empty("small")
-        .development()
+        .disposable()
         .may_be_lost("only tests write to it");
     cluster.add(Redis::new("cache").on([hosts::NODE_1]));
     cluster

@@ -26,7 +26,10 @@ const TEXTS: [&str; 9] = [
 ];
 
 fn apps() -> Compiled {
-    let mut cluster = empty();
+    let mut cluster = empty().book(Language::English).book(Language::Chinese);
+    for name in ["billing", "sync"] {
+        cluster.connection_files(&Service::named(name));
+    }
     cluster.omit(TargetFeature::Hosts, "local");
     cluster.secret("mail-token");
     let etcd = cluster.add(Etcd::new("etcd").on(NODES));

@@ -6,6 +6,7 @@ mod commands;
 mod connect;
 mod connections;
 mod containers;
+mod defaults;
 mod determinism;
 mod encryption;
 mod environment;

@@ -232,7 +232,7 @@ fn no_accepted_text_makes_the_compiler_panic() {
         };
         let outcome = catch_unwind(AssertUnwindSafe(|| {
             let mut cluster = ready_for_backups([])
-                .development()
+                .disposable()
                 .target("k3s")
                 .book(Language::English);
             describe(&mut round, &mut cluster);

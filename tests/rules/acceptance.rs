@@ -21,7 +21,7 @@ fn site(name: &str, disk: DiskKind) -> Cluster {
     let hosts = hosts().into_iter().map(|host| host.disk_kind(disk));
     let inventory = Inventory::new(vec![data()], hosts.collect(), images());
     let cluster = Cluster::new(name, inventory).network(DATA).trusts(DATA);
-    let mut cluster = cluster.development();
+    let mut cluster = cluster.disposable();
     cluster.add(
         Etcd::new("etcd")
             .on(NODES)

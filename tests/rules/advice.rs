@@ -124,9 +124,9 @@ fn found(add: Add, hosts: &[HostRef]) -> Report {
     described(&cluster)
 }
 
-/// The hosts in `.on(on().take(2))` of a help text.
+/// The hosts in `.on(hosts.take(2))` of a help text.
 fn proposed(help: &str) -> Option<Vec<HostRef>> {
-    let (_, rest) = help.split_once("`.on(on().take(")?;
+    let (_, rest) = help.split_once("`.on(hosts.take(")?;
     let count: usize = rest.split_once(')')?.0.parse().ok()?;
     Some(NODES[..count].to_vec())
 }
@@ -150,27 +150,27 @@ fn more_hosts_are_proposed_to_who_can_use_them() {
         }
     }
     insta::assert_snapshot!(lines, @r"
-    alertmanager: put `it` on 2 hosts: add node-2, as in `.on(on().take(2))`
+    alertmanager: put `it` on 2 hosts: add node-2, as in `.on(hosts.take(2))`
     backups: accept the downtime, with `.except(&it)` in the claim: nothing replaces `it-1` automatically
-    caddy: put `it` on 2 hosts: add node-2, as in `.on(on().take(2))`
-    citus: put `it` on 2 hosts: add node-2, as in `.on(on().take(2))`
+    caddy: put `it` on 2 hosts: add node-2, as in `.on(hosts.take(2))`
+    citus: put `it` on 2 hosts: add node-2, as in `.on(hosts.take(2))`
     clickhouse: accept the downtime, with `.except(&it)` in the claim: nothing replaces `it-1` automatically
-    consul: put `it` on 3 hosts: add node-2 and node-3, as in `.on(on().take(3))`
-    etcd: put `it` on 3 hosts: add node-2 and node-3, as in `.on(on().take(3))`
+    consul: put `it` on 3 hosts: add node-2 and node-3, as in `.on(hosts.take(3))`
+    etcd: put `it` on 3 hosts: add node-2 and node-3, as in `.on(hosts.take(3))`
     grafana: add an instance elsewhere, which has its own users and needs `.sticky()` routes
-    haproxy: put `it` on 2 hosts: add node-2, as in `.on(on().take(2))`
-    nats: put `it` on 3 hosts: add node-2 and node-3, as in `.on(on().take(3))`
-    nginx: put `it` on 2 hosts: add node-2, as in `.on(on().take(2))`
-    patroni: put `it` on 2 hosts: add node-2, as in `.on(on().take(2))`
-    pgbouncer: put `it` on 2 hosts: add node-2, as in `.on(on().take(2))`
-    prometheus: put `it` on 2 hosts: add node-2, as in `.on(on().take(2))`
+    haproxy: put `it` on 2 hosts: add node-2, as in `.on(hosts.take(2))`
+    nats: put `it` on 3 hosts: add node-2 and node-3, as in `.on(hosts.take(3))`
+    nginx: put `it` on 2 hosts: add node-2, as in `.on(hosts.take(2))`
+    patroni: put `it` on 2 hosts: add node-2, as in `.on(hosts.take(2))`
+    pgbouncer: put `it` on 2 hosts: add node-2, as in `.on(hosts.take(2))`
+    prometheus: put `it` on 2 hosts: add node-2, as in `.on(hosts.take(2))`
     redis: name three hosts in its `.on([…])`, and put `HaProxy` in front of it
-    redis-cluster: put `it` on 3 hosts: add node-2 and node-3, as in `.on(on().take(3))`
-    service: put `it` on 2 hosts: add node-2, as in `.on(on().take(2))`
-    service, several on a host: put `it` on 2 hosts: add node-2, as in `.on(on().take(2))`
+    redis-cluster: put `it` on 3 hosts: add node-2 and node-3, as in `.on(hosts.take(3))`
+    service: put `it` on 2 hosts: add node-2, as in `.on(hosts.take(2))`
+    service, several on a host: put `it` on 2 hosts: add node-2, as in `.on(hosts.take(2))`
     service, a singleton: leave `.singleton()` out to run an instance on each host
     postgres-streaming: accept the downtime, with `.except(&it)` in the claim: nothing replaces `it-1` automatically
-    vip: put `it` on 2 hosts: add node-2, as in `.on(on().take(2))`
+    vip: put `it` on 2 hosts: add node-2, as in `.on(hosts.take(2))`
     ");
 }
 

@@ -73,7 +73,6 @@ fn each_way_out_is_accepted_and_no_other() {
     for (number, (cluster, expected)) in [
         (with(queue(), None), Some("L0222")),
         (with(queue(), None).without_failover(), Some("L0222")),
-        (with(queue(), None).development(), Some("L0222")),
         (with(queue(), Some(backups(NODE_1))), Some("L0218")),
         (with(queue(), Some(backups(NODE_2))), None),
         (with(queue(), Some(backups(NODE_1).s3(bucket()))), None),

@@ -85,7 +85,6 @@ pub(crate) fn l1249() -> Cluster {
             .https_port(8443)
             .status_port(8082)
             .max_body("0B")
-            .buffer_on_disk()
             .certificate(edge::certificate())
             .serves(VirtualHost::new("ai.lurus.cn").route("/", default.http())),
     );

@@ -436,7 +436,7 @@ fn a_cluster_with_several_mistakes_hears_of_all_of_them_at_once() {
 #[test]
 fn the_edge_of_each_rule_is_fine() {
     let [one, two, three] = NODES;
-    let mut alone = empty().development();
+    let mut alone = empty().disposable();
     alone.add(Sketch::new("a").on([one]).voting());
     alone.add(Sketch::new(&"b".repeat(40)).on([one]));
 

@@ -29,6 +29,6 @@ pub(crate) fn l0115() -> Vec<Cluster> {
         on(site(copied), "staging", [NODE_2]),
         on(site(abroad), "oslo", [HostRef::new("oslo-1")]),
         // It runs on one engine, wherever that is.
-        on(empty().development(), "trial", [NODE_1]),
+        on(empty().disposable(), "trial", [NODE_1]),
     ]
 }

@@ -503,8 +503,12 @@ fn uploads_that_do_not_fit_into_memory_are_not_buffered_in_silence() {
         cluster.add(edit(edge.serves(host).max_body("8GiB")));
         cluster
     };
-    finds(uploads(|edge| edge), "Warning L1236", ".buffer_on_disk()");
-    is_fine(uploads(Nginx::buffer_on_disk));
+    finds(
+        uploads(Nginx::buffer_in_memory),
+        "Warning L1236",
+        ".buffer_in_memory()",
+    );
+    is_fine(uploads(|edge| edge));
 }
 
 #[test]

@@ -134,7 +134,7 @@ fn the_book_says_what_comes_back() {
     let backups = cluster.add(backups.declaring(|declaration| declaration.groups.clear()));
     let claim = Recovery::to(&backups).losing("1d").within("1h");
     let cluster = cluster.recovers(claim.except(&etcd, "members write it again"));
-    let compiled = compiled(&cluster);
+    let compiled = compiled(&cluster.book(Language::English).book(Language::Chinese));
     let book = read(&compiled, "test/book/layout.md");
     for part in [
         "## Backup coverage",

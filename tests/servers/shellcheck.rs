@@ -17,7 +17,7 @@ fn scripts_of_migrations_and_sentinel_pass_shellcheck() {
         .network(minimal::networks::DATA)
         .trusts(minimal::networks::DATA)
         .target("k3s")
-        .development();
+        .disposable();
     cluster.omit(TargetFeature::Networks, "k3s");
     let cache = cluster.add(Redis::new("cache").on(all));
     cluster.add(HaProxy::new("haproxy").on(all).redis(&cache, 6380));

@@ -26,11 +26,12 @@ fn cluster() -> Cluster {
     let web = Service::new("web", ImageRef::new("busybox"))
         .on([NODE_1])
         .user(1000);
-    cluster.add(
+    let web = cluster.add(
         VARIABLES
             .iter()
             .fold(web, |web, (name, value)| web.env(*name, *value)),
     );
+    cluster.connection_files(&web);
     cluster
 }
 

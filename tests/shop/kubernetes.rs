@@ -61,8 +61,6 @@ fn change(shop: &mut Cluster) {
         Nginx::new("edge")
             .on(ALL)
             .acme(Certificate::new("web").covers("shop.example.com"))
-            .compress()
-            .buffer_on_disk()
             .hsts("1d")
             .serves(site.clone().deny("/admin"))
     });

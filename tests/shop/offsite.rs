@@ -23,7 +23,7 @@ pub(crate) fn cluster(stage: &str, store: &str) -> Cluster {
     let mut shop = Cluster::new("shop", inventory)
         .network(lan)
         .trusts(lan)
-        .development();
+        .disposable();
 
     let data = [HostRef::new("node-1")];
     let etcd = shop.add(Etcd::new("etcd").on(data));

@@ -85,7 +85,11 @@ fn production(settings: Settings) -> Cluster {
         }
         pg.on(hosts.iter().copied().take(4))
     });
-    if settings.get("single").is_some() {
+    if hosts.len() == 1 {
+        edit(&mut shop, |it: Prometheus| it.memory("384MiB"));
+        edit(&mut shop, |backups: Backups| backups.disk("26GiB"));
+    }
+    if hosts.len() == 1 || settings.get("single").is_some() {
         edit(&mut shop, |pg: Patroni| pg.on([hosts[0]]));
         shop.survives.clear();
         shop = shop.without_failover();
@@ -217,7 +221,7 @@ fn application(settings: Settings, hosts: &[HostRef]) -> Service {
 }
 
 fn staging(settings: Settings) -> Cluster {
-    let mut staging = settings.cluster("shop-staging", "staging").development();
+    let mut staging = settings.cluster("shop-staging", "staging").disposable();
     let host = [HostRef::new("staging")];
     let etcd = staging.add(Etcd::new("etcd").on(host));
     let pg = Patroni::new("pg").on(host).etcd(&etcd).database("app");

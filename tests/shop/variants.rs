@@ -81,8 +81,6 @@ pub(crate) fn cluster(variant: &str) -> Cluster {
             let web = Service::new("web", ImageRef::new("web")).reference();
             let edge = Nginx::new("edge")
                 .on(ALL)
-                .compress()
-                .buffer_on_disk()
                 .certificate(Certificate::new("web").covers("shop.example.com"));
             edge.serves(VirtualHost::new("shop.example.com").route("/", web.http()))
         }),
@@ -97,11 +95,7 @@ pub(crate) fn cluster(variant: &str) -> Cluster {
             edit(&mut shop, |_: Service| web.clone());
             edit(&mut shop, |_: Nginx| {
                 let certificate = Certificate::new("web").covers("shop.example.com");
-                let edge = Nginx::new("edge")
-                    .on(ALL)
-                    .compress()
-                    .buffer_on_disk()
-                    .certificate(certificate);
+                let edge = Nginx::new("edge").on(ALL).certificate(certificate);
                 edge.serves(VirtualHost::new("shop.example.com").route("/", web.reference().http()))
             });
         }

@@ -108,6 +108,8 @@ pub(crate) fn describe(mut cluster: Cluster, layout: &Layout<'_>) -> Cluster {
         .survives(claim(Loss::of(1).hosts()))
         .survives(claim(Loss::of(1).zones()))
         .may_be_lost("only tests write to it")
+        .book(Language::English)
+        .book(Language::Chinese)
 }
 
 /// What each target does not honour of all this, and need not.
@@ -229,11 +231,11 @@ fn applications(cluster: &mut Cluster, layout: &Layout<'_>, data: &Data) -> Appl
     let migrates = |service: Service, database: &'static str| {
         service.env("PG_MIGRATION_DSN", data.primary.dsn(database))
     };
-    cluster.add(migrates(
+    let provider = cluster.add(migrates(
         service("provider", images::PROVIDER, 18110, "lurus_provider"),
         "lurus_provider",
     ));
-    cluster.add(migrates(
+    let billing = cluster.add(migrates(
         service("billing", images::BILLING, 18120, "lurus_billing"),
         "lurus_billing",
     ));
@@ -263,6 +265,9 @@ fn applications(cluster: &mut Cluster, layout: &Layout<'_>, data: &Data) -> Appl
             .timeout("300s")
             .memory("512MiB"),
     );
+    for service in [&gateway, &provider, &billing, &log, &sync, &new_api] {
+        cluster.connection_files(service);
+    }
     Applications {
         gateway,
         new_api,

@@ -15,7 +15,7 @@ fn cluster() -> Cluster {
     let mut cluster = Cluster::new("site", inventory())
         .network(data)
         .trusts(data)
-        .development();
+        .disposable();
     cluster.add(Pinger::new("pinger").on([HOSTS[0]]).image(IMAGE));
     cluster
 }

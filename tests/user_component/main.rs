@@ -9,6 +9,7 @@ use lurus_spec::product::grafana::Grafana;
 use lurus_spec::product::nats::Nats;
 use lurus_spec::product::prometheus::Prometheus;
 use lurus_spec::targets::TARGETS;
+use lurus_spec::words::Language;
 use lurus_spec::{Compiled, compile};
 use serde_json::Value as Json;
 
@@ -65,6 +66,8 @@ fn cluster(on: &[HostRef]) -> Cluster {
         .network(NetworkRef::new("data"))
         .trusts(NetworkRef::new("data"))
         .target("k3s")
+        .book(Language::English)
+        .book(Language::Chinese)
         .survives(Loss::of(1).hosts());
     cluster.omit(TargetFeature::Hosts, "local");
     cluster.omit(TargetFeature::Networks, "k3s");

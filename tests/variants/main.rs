@@ -47,7 +47,7 @@ fn variants() -> Vec<(String, Cluster)> {
 /// The stores that the template lacks, a pooler and a migration.
 fn other_stores() -> Cluster {
     let nodes = NODES;
-    let mut cluster = clusters::empty("stores").development();
+    let mut cluster = clusters::empty("stores").disposable();
     cluster.add(RedisCluster::new("redis").on(nodes).max_memory("64MiB"));
     let cache = cluster.add(Redis::new("cache").on(nodes).max_memory("64MiB"));
     let events = Stream::new("EVENTS").subject("events.>").max_bytes("64MiB");

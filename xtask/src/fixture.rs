@@ -32,7 +32,7 @@ pub(crate) fn cluster(name: &str) -> Cluster {
     let mut cluster = Cluster::new(name, inventory())
         .network(networks::DATA)
         .trusts(networks::DATA)
-        .development()
+        .disposable()
         .may_be_lost("only tests write to it");
     cluster.omit(TargetFeature::Stacks, "hosts");
     cluster.add(Redis::new("cache").on([hosts::NODE_1]));
@@ -53,7 +53,7 @@ pub(crate) fn moving_in() -> Compiled {
         .network(networks::DATA)
         .trusts(networks::DATA)
         .target("k3s")
-        .development();
+        .disposable();
     cluster.omit(TargetFeature::Networks, "k3s");
     cluster.omit(TargetFeature::Placement, "k3s");
     let on = [hosts::NODE_1, hosts::NODE_2, hosts::NODE_3];

@@ -97,10 +97,12 @@ impl Common {
         let (argument, body) = match self {
             Self::On => (
                 quote!(
-                    impl ::core::iter::IntoIterator<Item = ::lurus_spec::__private::model::HostRef>
+                    impl ::core::iter::IntoIterator<
+                        Item: ::core::borrow::Borrow<::lurus_spec::__private::model::HostRef>,
+                    >
                 ),
                 quote! {
-                    let value = ::core::iter::Iterator::collect(::core::iter::IntoIterator::into_iter(value));
+                    let value = ::lurus_spec::__private::model::host_list(value);
                     #set
                 },
             ),

@@ -143,10 +143,12 @@ impl<'a> Facts<'a> {
         parts.find(|part| part.target.name() == target)
     }
 
-    /// Whether the runbook is written in this language: in all languages if the description sets none.
+    /// Whether the runbook is written in this language: in English if the description sets none.
     fn is_in(&self, language: Language) -> bool {
-        let mut named = self.checked.cluster.languages.iter().peekable();
-        named.peek().is_none() || named.any(|set| set.value == language)
+        match &self.checked.cluster.languages[..] {
+            [] => language == Language::English,
+            named => named.iter().any(|set| set.value == language),
+        }
     }
 
     fn has_both(&self) -> bool {

@@ -21,6 +21,12 @@ use crate::targets::TARGETS;
 
 /// One of each product that has something to say.
 fn everything() -> Cluster {
+    without_language()
+        .book(Language::English)
+        .book(Language::Chinese)
+}
+
+fn without_language() -> Cluster {
     // Its tag says that it can make backups.
     let patroni = "ghcr.io/lurus/patroni:4.1.6-pg16-backrest2.60.1";
     let images = inventory_with(&[("patroni", patroni)]);
@@ -373,7 +379,7 @@ fn the_front_page_leads_to_recovery_if_there_are_backups() {
 
 #[test]
 fn an_empty_cluster_has_a_front_page_only() {
-    let pages = pages_of(&cluster());
+    let pages = pages_of(&cluster().book(Language::English).book(Language::Chinese));
     for page in ["test/README.md", "test/README.zh.md"] {
         assert!(!pages[page].contains("mermaid"), "{page}");
     }
@@ -392,9 +398,9 @@ fn pages_of(cluster: &Cluster) -> BTreeMap<String, String> {
 fn the_book_is_in_every_language_that_was_asked_for() {
     let (english, chinese) = (Language::English, Language::Chinese);
     let paths = |cluster: Cluster| pages_of(&cluster).into_keys().collect::<Vec<_>>();
-    let (both, one) = (paths(everything()), paths(everything().book(english)));
-    assert_eq!(both, paths(everything().book(english).book(chinese)));
-    assert_eq!(one, paths(everything().book(chinese)));
+    let (both, one) = (paths(everything()), paths(without_language()));
+    assert_eq!(one, paths(without_language().book(english)));
+    assert_eq!(one, paths(without_language().book(chinese)));
     let (translated, others): (Vec<_>, Vec<_>) =
         both.into_iter().partition(|path| path.ends_with(".zh.md"));
     assert_eq!(others, one);
@@ -407,7 +413,7 @@ fn a_book_in_one_language_leads_to_no_other() {
         (Language::English, "Troubleshooting"),
         (Language::Chinese, "故障排查"),
     ] {
-        let pages = pages_of(&in_pods(everything()).book(language));
+        let pages = pages_of(&in_pods(without_language()).book(language));
         for (page, text) in &pages {
             assert!(!text.contains(".zh.md"), "{page} in {language}");
             assert!(!text.contains("[English]"), "{page} in {language}");

@@ -294,13 +294,13 @@ mod tests {
         let same = "`first` and `first` are on the same hosts";
         assert_eq!(both(k3s(), k3s()), [format!("Warning: {same}")]);
         assert_eq!(both(k3s(), on(&NODES)), [format!("Error: {same}")]);
-        assert!(both(k3s(), on(&NODES).development()).is_empty());
+        assert!(both(k3s(), on(&NODES).disposable()).is_empty());
     }
 
     /// Somebody copies the file of production, and forgets an address.
     #[test]
     fn a_site_for_development_has_addresses_of_its_own() {
-        let staging = |last| alone("staging", last).development();
+        let staging = |last| alone("staging", last).disposable();
         let warned = "Warning: two sites have a host with the address 10.0.1.11";
         assert_eq!(found(&staging(11), on(&NODES)), [warned]);
         assert!(found(&staging(99), on(&NODES)).is_empty());

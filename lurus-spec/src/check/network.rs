@@ -56,7 +56,7 @@ pub(super) const LISTENING: Rule = Rule {
     code: "L0106",
     ensures: "Ensure every component has a network, and each of its hosts has an address on it.",
     explain: r"A member listens only on the address that its host has on the component's network. Peers and clients connect to that
-address. The network is the component's own (`.network(…)`) or the cluster's (`Cluster::network`).
+address. The network is the component's own (`.network(…)`) or the cluster's (`Cluster::network`). If the inventory has only one network, that is the default.
 
 Set a network, give the host an address on it in `spec/*.toml`, or place the component on hosts that have one.",
     source: "the meaning of a member in a plan: it listens on exactly one network of its host",

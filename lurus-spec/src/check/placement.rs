@@ -41,7 +41,7 @@ pub(super) const PLACED: Rule = Rule {
     explain: r"A component without a host has no members: no files are generated for it, and components that need it have nothing to
 connect to.
 
-List its hosts in order, in `.on(…)`. In a repository from `lurus new`, `on()` is all hosts of the cluster. The n-th member runs on the n-th
+List its hosts in order, in `.on(…)`. In a repository from `lurus new`, `hosts` is all hosts of the cluster. The n-th member runs on the n-th
 host, so adding a host at the end does not move any other member.",
     source: "the meaning of a workload in a plan: each member lives on exactly one host",
     check: Check::Described(placed),
@@ -164,7 +164,7 @@ fn placed(view: &View<'_>, report: &mut Report) {
                 Some(on) => finding.primary(on.origin.clone(), "this list has no host"),
                 None => finding.primary(meta.name.origin.clone(), "has no `.on(…)`"),
             }
-            .help("list its hosts, as in `.on(on().take(3))` for the first three"),
+            .help("list its hosts, as in `.on(hosts.take(3))` for the first three"),
         );
     }
 }

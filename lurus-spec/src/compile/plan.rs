@@ -108,7 +108,7 @@ pub fn lower(checked: &Checked<'_>, target: &dyn Platform) -> Plan {
         folder: checked.cluster.name.value.clone(),
         prefix: checked.cluster.identity().prefix.clone(),
         inventory,
-        journal: checked.cluster.journal.as_ref().map(|set| set.value),
+        journal: checked.cluster.journal_size(),
         storage_class: checked.cluster.storage_class.clone().map(|set| set.value),
         delegated: lowering.delegated(),
         stand_ins: lowering.stand_ins(),

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use super::Cluster;
+use super::{Cluster, name_of};
 use crate::model::OptionCost;
 
 /// An option whose default differs from that of earlier releases. It concerns a cluster that such a release has generated, and
@@ -25,9 +25,50 @@ pub struct ChangedDefault {
     pub needs_consent: bool,
 }
 
+const JOURNAL: ChangedDefault = ChangedDefault {
+    option: "journal",
+    since: "0.8.0",
+    before: "0B",
+    after: "2GiB",
+    keep: Cow::Borrowed(".journal(\"0B\")"),
+    effect: "on hosts, members then log to the journal, and each gets a new container once",
+    needs_consent: false,
+};
+
+const BOOK: ChangedDefault = ChangedDefault {
+    option: "book",
+    since: "0.8.0",
+    before: "English, Chinese",
+    after: "English",
+    keep: Cow::Borrowed(".book(Language::English).book(Language::Chinese)"),
+    effect: "the Chinese pages of the runbook are then deleted",
+    needs_consent: false,
+};
+
 impl Cluster {
     /// The cluster's own statements whose default a release has changed, each with what its change costs.
     pub(crate) fn changed_defaults(&self) -> Vec<(ChangedDefault, Option<OptionCost>)> {
-        Vec::new()
+        let mut all = vec![(JOURNAL, Some(OptionCost::Recreate)), (BOOK, None)];
+        all.extend(self.lost_connection_files().map(|default| (default, None)));
+        all
+    }
+
+    /// Concerns the components that give their programs variables, unless the description asks for their files.
+    fn lost_connection_files(&self) -> Option<ChangedDefault> {
+        let asked = self.with_connection_files();
+        let all = self.components.iter();
+        let with_variables = all.filter(|one| !one.values().is_empty());
+        let names = with_variables.map(|one| name_of(one.as_ref()));
+        let first = names.filter(|name| !asked.contains(*name)).min()?;
+        let variable = first.as_str().replace('-', "_");
+        Some(ChangedDefault {
+            option: "without_connection_files",
+            since: "0.8.0",
+            before: "false",
+            after: "true",
+            keep: Cow::Owned(format!("cluster.connection_files(&{variable})")),
+            effect: "a service's files in `connections/` are then deleted, unless the description asks for them",
+            needs_consent: false,
+        })
     }
 }

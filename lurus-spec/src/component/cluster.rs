@@ -24,11 +24,11 @@ pub struct Cluster {
     pub formerly: Option<Setting<Name>>,
     /// The prefix before that name wherever other clusters have names too, if the description sets one.
     pub prefix: Option<Setting<Prefix>>,
-    /// The languages of its runbook; empty means all languages.
+    /// The languages of its runbook; empty means English.
     pub languages: Vec<Setting<Language>>,
     /// Networks, hosts and images.
     pub inventory: Inventory,
-    /// The default network, for components that do not name one.
+    /// The network for components that do not name one, if the description sets it.
     pub network: Option<Setting<NetworkRef>>,
     /// Networks that are treated as private.
     pub trusted: Vec<Setting<NetworkRef>>,
@@ -59,9 +59,9 @@ pub struct Cluster {
     pub targets: Vec<Setting<Name>>,
     /// Targets that are not generated, although clusters have them by default.
     pub without_targets: Vec<Setting<Name>>,
-    /// Where the description turns connection files off, if it does.
+    /// Where the description states that only the named services need connection files, if it does.
     pub without_connection_files: Option<Origin>,
-    /// The services that have connection files in any case.
+    /// The services that have connection files.
     pub connection_files: Vec<Setting<Name>>,
     /// What is left out on a target: a component or a feature, and the target.
     pub omitted: Vec<(Omitted, Setting<Name>)>,
@@ -72,7 +72,7 @@ pub struct Cluster {
     pub monitors: Vec<(Setting<Name>, Name)>,
     /// Accepted warnings, about any part of the cluster.
     pub accepted: Vec<Accepted>,
-    /// Whether a quorum of one is allowed.
+    /// Whether it is disposable, which also allows a quorum of one.
     pub development: bool,
     /// Where the description accepts that the cluster is down while a host is, if it does.
     pub without_failover: Option<Origin>,
@@ -80,7 +80,7 @@ pub struct Cluster {
     pub disposable: Option<Origin>,
     /// Why the data of all components may be lost.
     pub may_be_lost: Option<Setting<LossReason>>,
-    /// The size of each host's journal, if members log to it.
+    /// The size of each host's journal, if the description sets it.
     pub journal: Option<Setting<Size>>,
     /// The storage class from which Kubernetes takes volumes.
     pub storage_class: Option<Setting<Name>>,
@@ -219,10 +219,10 @@ impl Cluster {
         }
     }
 
-    /// Writes the runbook in this language: `.book(Language::English)`. Call it again to add
+    /// Writes the runbook in this language: `.book(Language::Chinese)`. Call it again to add
     /// another language.
     ///
-    /// Default: all languages. A runbook in a single language is written to `README.md`.
+    /// Default: English. A runbook in a single language is written to `README.md`.
     #[must_use]
     #[track_caller]
     pub fn book(mut self, language: Language) -> Self {
@@ -232,6 +232,8 @@ impl Cluster {
     }
 
     /// Sets the network on which components listen unless they name another.
+    ///
+    /// Default: the inventory's network, if it has only one.
     #[must_use]
     #[track_caller]
     pub fn network(mut self, network: NetworkRef) -> Self {
@@ -403,10 +405,7 @@ impl Cluster {
         self
     }
 
-    /// Writes `connections/SERVICE.env` and `.yml` only for the services that [`Cluster::connection_files`] names. No member reads
-    /// these files: they repeat a service's variables for programs outside the cluster.
-    ///
-    /// Default: every service has them, on each of its hosts.
+    /// States that only the services that [`Cluster::connection_files`] names need connection files, which is the default.
     #[must_use]
     #[track_caller]
     pub fn without_connection_files(mut self) -> Self {
@@ -414,8 +413,10 @@ impl Cluster {
         self
     }
 
-    /// Writes the connection files of one service in spite of [`Cluster::without_connection_files`]:
-    /// `cluster.connection_files(&web)`.
+    /// Writes a service's variables to `connections/SERVICE.env` and `.yml` on each of its hosts, for programs outside the
+    /// cluster: `cluster.connection_files(&web)`.
+    ///
+    /// Default: no service has these files. Can be called more than once.
     #[track_caller]
     pub fn connection_files(&mut self, service: &impl ComponentRef) -> &mut Self {
         let name = Setting::new(service.name().clone(), Origin::caller());
@@ -425,11 +426,8 @@ impl Cluster {
 
     /// The components whose connection files are written.
     pub(crate) fn with_connection_files(&self) -> BTreeSet<Name> {
-        let (asked, all) = (self.connection_files.iter(), self.components.iter());
-        match self.without_connection_files {
-            Some(_) => asked.map(|set| set.value.clone()).collect(),
-            None => all.map(|one| name_of(one.as_ref()).clone()).collect(),
-        }
+        let asked = self.connection_files.iter();
+        asked.map(|set| set.value.clone()).collect()
     }
 
     /// Lets a Prometheus outside the cluster discover and scrape its metrics on a target, as the Prometheus operator
@@ -484,26 +482,33 @@ impl Cluster {
         self
     }
 
-    /// Sends the logs of members to the journal of their host, which keeps at most this much: `.journal("2GiB")`. They then outlive
-    /// releases and reboots, and `cargo xtask logs --since` reads them. It applies on `hosts`.
+    /// Sets how much the journal of each host keeps: `.journal("4GiB")`. Members log there, so their logs outlive
+    /// releases and reboots, and `cargo xtask logs --since` reads them. It applies on `hosts`. With `"0B"`, a log is deleted with its container.
     /// The limit applies to the host's whole journal, so a service that logs each request shortens the history of all members. The Unix
     /// groups `adm` and `systemd-journal` can read the journal. When a member moves, its earlier log stays on the former host.
     ///
-    /// Default: a log is deleted with its container. Adding or removing this line recreates every member; another size restarts none.
+    /// Default: 2GiB. A change to or from `"0B"` recreates every member; another size restarts none.
     #[must_use]
     #[track_caller]
     pub fn journal(mut self, size: impl Into<Input<Size>>) -> Self {
         let size = self.checked("journal", size);
-        if let Some(small) = size.as_ref().filter(|set| set.value < Size::mib(64)) {
+        let is_small = |size: Size| size.bytes() > 0 && size < Size::mib(64);
+        if let Some(small) = size.as_ref().filter(|set| is_small(set.value)) {
             self.refused.push(Refused {
                 option: "journal",
                 text: small.value.to_string(),
-                why: "the journal also has the host's own logs; write at least `64MiB`".to_owned(),
+                why: "the journal also has the host's own logs; write at least `64MiB`, or `0B` for no journal".to_owned(),
                 origin: Origin::caller(),
             });
         }
         self.journal = size;
         self
+    }
+
+    /// The size of each host's journal, if members log to it.
+    pub(crate) fn journal_size(&self) -> Option<Size> {
+        let size = self.journal.as_ref().map_or(Size::gib(2), |set| set.value);
+        (size.bytes() > 0).then_some(size)
     }
 
     /// Accepts that the cluster is down while a host is, as with production on one server: a quorum of one member is allowed.
@@ -531,7 +536,8 @@ impl Cluster {
     #[track_caller]
     pub fn disposable(mut self) -> Self {
         self.disposable = Some(Origin::caller());
-        self.development()
+        self.development = true;
+        self
     }
 
     /// Writes `.may_be_lost("why")` on every component, also on those that are added later. Unlike [`Cluster::disposable`], it keeps
@@ -540,14 +546,6 @@ impl Cluster {
     #[track_caller]
     pub fn may_be_lost(mut self, reason: impl Into<Input<LossReason>>) -> Self {
         self.may_be_lost = self.checked("may_be_lost", reason);
-        self
-    }
-
-    /// Has the effects of [`Cluster::disposable`] without stating that data may be lost, so that still needs backups. Prefer that, or
-    /// [`Cluster::without_failover`].
-    #[must_use]
-    pub fn development(mut self) -> Self {
-        self.development = true;
         self
     }
 

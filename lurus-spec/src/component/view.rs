@@ -71,12 +71,13 @@ impl<'a> View<'a> {
 
     fn of(cluster: &'a Cluster, platform: Option<&'a dyn Platform>) -> Self {
         let components = cluster.components_on(platform);
+        let named = cluster.network.as_ref().map(|network| network.value);
         let site = Site {
             cluster: &cluster.known_as().value,
             folder: &cluster.name.value,
             prefix: cluster.identity().prefix,
             inventory: &cluster.inventory,
-            network: cluster.network.as_ref().map(|network| network.value),
+            network: named.or(cluster.inventory.only_network()),
             development: cluster.development,
             monitored: !cluster.monitors.is_empty()
                 || components.iter().any(|component| component.collects()),

@@ -17,6 +17,7 @@ use crate::report::Origin;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Inventory {
     networks: Vec<Network>,
+    only_network: Option<NetworkRef>,
     hosts: Vec<Host>,
     images: Vec<ImagePin>,
     mirrors: Mirrors,
@@ -34,8 +35,14 @@ impl Inventory {
         let names = hosts.iter().map(|host| search_key(host.name.as_str()));
         let mut hosts_by_name: Vec<(u128, usize)> = names.zip(0..).collect();
         hosts_by_name.sort_by_key(|&(key, index)| (key, &hosts[index].name));
+        let only_network = match &networks[..] {
+            // Handles are `Copy`, so their names have to be static.
+            [only] => Some(NetworkRef::new(only.name.to_string().leak())),
+            _ => None,
+        };
         Self {
             networks,
+            only_network,
             hosts,
             images,
             mirrors: Mirrors::default(),
@@ -107,6 +114,11 @@ impl Inventory {
     /// The network behind a handle; `None` if the handle belongs to another site.
     pub fn network(&self, network: NetworkRef) -> Option<&Network> {
         self.find_network(network.name())
+    }
+
+    /// Its network, unless it has none or several.
+    pub(crate) fn only_network(&self) -> Option<NetworkRef> {
+        self.only_network
     }
 
     /// The network with this name.

@@ -392,7 +392,7 @@ pub(crate) const COMMON_OPTIONS: [OptionDoc; 7] = [
         cost: OptionCost::Procedure,
         needs: Some(TargetFeature::Hosts),
         entrusted: false,
-        call: Some(".on(on().take(2))"),
+        call: Some(".on(hosts.take(2))"),
         values: &[],
         doc: "The hosts that it runs on, in order: the n-th member runs on the n-th host.",
     },

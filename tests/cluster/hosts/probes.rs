@@ -10,7 +10,7 @@ pub(crate) fn cluster(store: &str) -> Cluster {
         .network(LAN)
         .trusts(LAN)
         .encryption(Encryption::named(&state).expect("a state"))
-        .development();
+        .disposable();
     let [first, second, third, ..] = NODES;
     let all = [first, second, third];
     let postgres = Streaming::new("pg").on([first, second]).database("app");

@@ -133,7 +133,7 @@ pub(super) fn after_switchover() -> Cluster {
 
 /// A primary on this host, standbys on the others, and backups.
 fn with_standbys(primary: HostRef) -> Cluster {
-    let mut cluster = empty("switchover").development();
+    let mut cluster = empty("switchover").disposable();
     let pg = cluster.add(
         Streaming::new("pg")
             .on(NODES)

@@ -245,7 +245,7 @@ mod tests {
             ("no replica", clusters::redis_cluster(3, 3, 0), "L0208"),
             ("no worker", clusters::citus(1, 0, 0), "L0212"),
         ] {
-            let Err(report) = check(&cluster.development()).map(drop) else {
+            let Err(report) = check(&cluster.disposable()).map(drop) else {
                 panic!("`check` allows {what}: make its row smaller");
             };
             assert!(format!("{report:?}").contains(code), "{what}: {report:?}");

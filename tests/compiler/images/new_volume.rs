@@ -18,7 +18,7 @@ fn postgres_18_writes_to_a_new_volume_and_gets_no_anonymous_one() {
     cluster.inventory = inventory(&[("postgres", pin)]);
     let pg = cluster.add(Streaming::new("pg").on(NODES).database("orders"));
     cluster.add(HaProxy::new("haproxy").on(NODES).postgres(&pg));
-    let compiled = compiled(&cluster);
+    let compiled = compiled(&cluster.journal("0B"));
     let folder = TempDir::new().expect("a folder");
     for (path, file) in compiled.tree.iter() {
         if let Some(path) = path.as_str().strip_prefix("test/hosts/node-1/") {

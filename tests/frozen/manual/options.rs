@@ -488,8 +488,7 @@ fn cluster(rules: &'static [Rule]) {
         .image(images::WEB, images::WEB)
         .journal("2GiB")
         .without_failover()
-        .disposable()
-        .development();
+        .disposable();
     let web = cluster.add(Service::new("web", images::WEB));
     let cache = cluster.add(Redis::new("cache"));
     let backups = cluster.add(Backups::new("backups"));

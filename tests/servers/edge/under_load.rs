@@ -58,7 +58,7 @@ fn log(container: &str) -> String {
 #[test]
 #[ignore = "needs root, Docker, Gunicorn and Django; `.ci/run edge` has them"]
 fn slow_clients_hold_no_worker_of_gunicorn() {
-    let edits: [fn(Nginx) -> Nginx; 2] = [|edge| edge, Nginx::buffer_on_disk];
+    let edits: [fn(Nginx) -> Nginx; 2] = [Nginx::buffer_in_memory, |edge| edge];
     std::thread::scope(|scope| {
         for edit in edits {
             scope.spawn(move || output(&mut clients(&before_gunicorn(edit).0, "slow")));

@@ -31,7 +31,7 @@ pub(super) fn cluster() -> Cluster {
     )
     .network(NetworkRef::new("lan"))
     .encryption(Encryption::Required)
-    .development();
+    .disposable();
     let etcd = cluster.add(Etcd::new("etcd").on([nodes[0]]));
     let pg = cluster.add(
         Citus::new("pg")

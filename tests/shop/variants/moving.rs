@@ -30,7 +30,7 @@ pub(super) fn cluster() -> Cluster {
     let mut cluster = Cluster::new("shop", inventory)
         .network(NetworkRef::new("lan"))
         .encryption(Encryption::Required)
-        .development();
+        .disposable();
     cluster.add(Redis::new("cache").on(nodes.clone()));
     if let Some(count @ 1..) = variable::<u8>("NATS_SERVERS") {
         let orders = Stream::new("ORDERS")

@@ -27,7 +27,7 @@ use crate::system::terminal::{WARNING, eprint, print};
 Examples:
   cargo xtask logs shop web                 the last lines of each instance
   cargo xtask logs shop web edge --follow   and new ones, until Ctrl-C
-  cargo xtask logs shop web --since '2h ago'   with `.journal(…)`, also of earlier releases
+  cargo xtask logs shop web --since '2h ago'   on hosts, also of earlier releases
   cargo xtask logs shop pg-2 --lines 500 --on k3s
 
 Each line begins with the name of its member. The access log of an edge follows its other lines.
@@ -88,7 +88,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         && both.any(|((workload, _), log)| workload.kind == Kind::Service && !log.is_journal)
     {
         eprint(&format!(
-            "{WARNING}warning:{WARNING:#} these logs begin with the current containers; on hosts, `.journal(\"2GiB\")` on the cluster keeps them across releases\n"
+            "{WARNING}warning:{WARNING:#} these logs begin with the current containers; only the journal of hosts keeps them across releases, unless the cluster has `.journal(\"0B\")`\n"
         ));
     }
     for (workload, member) in &members {

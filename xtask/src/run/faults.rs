@@ -28,7 +28,7 @@ static CLUSTER: LazyLock<Compiled> = LazyLock::new(|| {
     let mut cluster = Cluster::new("shop", minimal::inventory())
         .network(minimal::networks::DATA)
         .trusts(minimal::networks::DATA)
-        .development();
+        .disposable();
     let etcd = cluster.add(Etcd::new("etcd").on(all));
     cluster.add(Patroni::new("pg").on(all).etcd(&etcd).database("app"));
     let service = |name| Service::new(name, images::GATEWAY).user(1000);

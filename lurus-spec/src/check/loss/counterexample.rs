@@ -368,7 +368,7 @@ fn remedy<'a>(
             // The constant of a host would be wrong in a function that also describes staging.
             let first = view.site.inventory.hosts().iter().take(wanted);
             let example = match first.map(|host| host.name.as_str()).eq(hosts) {
-                true => format!(", as in `.on(on().take({wanted}))`"),
+                true => format!(", as in `.on(hosts.take({wanted}))`"),
                 false => " at the end of its `.on(…)`".to_owned(),
             };
             return Ok(format!(

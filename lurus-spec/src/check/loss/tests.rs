@@ -197,7 +197,7 @@ fn a_majority_on_one_host() {
       note: `nats` needs a majority of servers: 1 of 3 is left, 2 are needed
       note: of 3 hosts, it survives losing h1 or h3
       note: `billing` and `gateway` need `nats`
-      help: put `nats` on 3 hosts: add h3, as in `.on(on().take(3))`; or accept the downtime, with `.except(&nats)` in the claim
+      help: put `nats` on 3 hosts: add h3, as in `.on(hosts.take(3))`; or accept the downtime, with `.except(&nats)` in the claim
     ");
 }
 
@@ -210,12 +210,12 @@ fn too_few_members() {
       label: `lone-1` is on h1
       note: `lone` needs one member of lone: none of 1 is left, 1 is needed
       note: of 3 hosts, it survives losing h2 or h3
-      help: put `lone` on 2 hosts: add h2, as in `.on(on().take(2))`; or accept the downtime, with `.except(&lone)` in the claim
+      help: put `lone` on 2 hosts: add h2, as in `.on(hosts.take(2))`; or accept the downtime, with `.except(&lone)` in the claim
     L0204 losing host h1 stops `nats`
       label: `nats-1` is on h1
       note: `nats` needs a majority of servers: 1 of 2 is left, 2 are needed
       note: of 3 hosts, it survives losing h3
-      help: put `nats` on 3 hosts: add h3, as in `.on(on().take(3))`; or accept the downtime, with `.except(&nats)` in the claim
+      help: put `nats` on 3 hosts: add h3, as in `.on(hosts.take(3))`; or accept the downtime, with `.except(&nats)` in the claim
     ");
 }
 
@@ -228,7 +228,7 @@ fn two_hosts_at_once() {
       label: `nats-2` is on h2
       note: `nats` needs a majority of servers: 1 of 3 is left, 2 are needed
       note: it survives the loss of any one host
-      help: put `nats` on 5 hosts: add h4 and h5, as in `.on(on().take(5))`; or accept the downtime, with `.except(&nats)` in the claim
+      help: put `nats` on 5 hosts: add h4 and h5, as in `.on(hosts.take(5))`; or accept the downtime, with `.except(&nats)` in the claim
     ");
     insta::assert_snapshot!(findings("abc", &[Loss::of(2).hosts()], &[nats]), @r"
     L0204 losing hosts h1 and h2 stops `nats`

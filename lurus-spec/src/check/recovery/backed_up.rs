@@ -54,7 +54,7 @@ fn backed_up(view: &View<'_>, plans: &[&Plan], report: &mut Report) {
                 format!("add `{of}` to `{}`", name_of(*keeper))
             }
             (Some(Data::Copied(_) | Data::Files(_)), None) => format!(
-                "add `cluster.add(Backups::new(\"backups\").on(on().rev().take(1)){of}.disk(\"30GiB\"));`"
+                "add `cluster.add(Backups::new(\"backups\").on(hosts.last()){of}.disk(\"30GiB\"));`"
             ),
         };
         let finding = finding.primary(origin, "nothing can restore this");

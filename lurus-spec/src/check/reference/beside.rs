@@ -22,7 +22,7 @@ commas. Many drivers cannot parse that. Those that can wait for minutes at a mem
 Run the proxy on every host of the client. Hosts may have different proxies for the same store. For a service on other hosts,
 add a load balancer:
 
-    let haproxy = cluster.add(HaProxy::new("haproxy").on(on()).balances(&api, "http", 8001));
+    let haproxy = cluster.add(HaProxy::new("haproxy").on(hosts).balances(&api, "http", 8001));
     service.env("API_URL", haproxy.url("http", "http"))
 
 It is an error if the list breaks the time of `survives_within(…)`, or if it joins the URLs of several proxies. Otherwise it is a

@@ -19,7 +19,7 @@ differ between targets, and with TLS. Pass both parts; libpq reads `PGPORT` if t
 `api.url()` is a list of URLs unless each host of the client runs an instance, so `api.url() + "/v1"` adds the path only to
 the last one. Run the service on each host of the client, or put a load balancer there:
 
-    let haproxy = cluster.add(HaProxy::new("haproxy").on(on()).balances(&api, "http", 8001));
+    let haproxy = cluster.add(HaProxy::new("haproxy").on(hosts).balances(&api, "http", 8001));
     service.env("API_URL", haproxy.url("http", "http") + "/v1")"#,
     source: "RFC 3986 section 3.2: a URL has one host, and without a port the default of its scheme",
     check: Check::Described(whole),

@@ -63,8 +63,8 @@ pub(super) fn derive(
     let all: Vec<Deployed<'_>> = deployed.collect();
     let mut facts = of_products(plans);
     reach::of_cluster(checked.cluster, &mut facts);
-    if let Some(size) = &checked.cluster.journal {
-        let text = format!("journal size >= {}", size.value);
+    if let Some(size) = checked.cluster.journal_size() {
+        let text = format!("journal size >= {size}");
         Writer::new(&mut facts, CLUSTER, Kind::Durability).ensures(&text);
     }
     failures::survival(checked, &all, &mut facts);

@@ -78,7 +78,8 @@ fn an_optional_value_connects_and_delays_no_start() {
         row.expect("a row of what it survives")
     };
     insta::assert_snapshot!(row(file(&optional, "book/layout.md")), @"| web | one instance: 1 of 3; keeps running without cache, haproxy, logs, nats, other, pg, redis | 2 | 2 | hosts node-1, node-2 and node-3 (one instance: none of 3 left, 1 needed) |");
-    insta::assert_snapshot!(row(file(&optional, "book/layout.zh.md")), @"| web | 任意一个实例：3 个中至少 1 个；失去 cache、haproxy、logs、nats、other、pg、redis 时继续服务 | 2 | 2 | 主机 node-1、node-2、node-3 故障（任意一个实例：3 个中剩 0 个，需要 1 个） |");
+    let chinese = optional.book(crate::words::Language::Chinese);
+    insta::assert_snapshot!(row(file(&chinese, "book/layout.md")), @"| web | 任意一个实例：3 个中至少 1 个；失去 cache、haproxy、logs、nats、other、pg、redis 时继续服务 | 2 | 2 | 主机 node-1、node-2、node-3 故障（任意一个实例：3 个中剩 0 个，需要 1 个） |");
 }
 
 /// A cluster that claims to survive any host but for a cache, and an application that is told of the cache like this.

@@ -132,7 +132,7 @@ fn clusters() -> [Cluster; 6] {
     let report = Service::new("report", ImageRef::new("app")).on(NODES);
     others.add(report.schedule("03:00 Asia/Shanghai").timeout("2h"));
 
-    let mut small = with_backups().development();
+    let mut small = with_backups().disposable();
     let etcd = small.add(Etcd::new("etcd").on([NODES[0]]));
     let pg = Patroni::new("pg").on([NODES[0]]).etcd(&etcd);
     let moving = |name| SqlDatabase::new(name).source("postgresql://mover@old.example.com/shop");

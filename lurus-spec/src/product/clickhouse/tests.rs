@@ -166,7 +166,8 @@ fn clients_move_to_tls_while_both_kinds_of_ports_are_open() {
         let web = Service::new("web", ImageRef::new("app"))
             .on([NODES[0]])
             .port("http", 18100);
-        cluster.add(web.env("LOGS_CA", dsn.ca_file()).env("LOGS", dsn));
+        let web = cluster.add(web.env("LOGS_CA", dsn.ca_file()).env("LOGS", dsn));
+        cluster.connection_files(&web);
         let read = |path: &str| file(&cluster, &format!("local/{path}"));
         let (config, told) = (
             read("config/logs-1/clickhouse/config.xml"),
@@ -200,7 +201,8 @@ fn an_owner_reaches_its_database_over_http() {
     let owner = logs().reference().owner("request_log");
     let web = Service::new("web", ImageRef::new("app")).on([NODES[1]]);
     let mut cluster = with(logs().database("request_log"));
-    cluster.add(web.env("LOGS", owner.http_dsn()));
+    let web = cluster.add(web.env("LOGS", owner.http_dsn()));
+    cluster.connection_files(&web);
     let users = file(&cluster, "hosts/node-1/config/logs-1/clickhouse/users.xml");
     assert!(users.contains("<ip>10.0.1.12/32</ip>"), "{users}");
     let secret = checked::<SecretName>("logs-owner-request-log-password");

@@ -21,6 +21,8 @@ mod vitals;
 #[cfg(test)]
 mod tests;
 
+use std::borrow::Borrow;
+
 use crate::component::observe::{Observed, Observer};
 use crate::component::{
     Component, Data, Declaration, Endpoint, EndpointRef, Group, GroupMember, Lowering, Need, Pause,
@@ -50,7 +52,7 @@ pub struct Consul {
         default = "none",
         cost = "recreate",
         manual,
-        call = ".agents(on().skip(3))"
+        call = ".agents(hosts.skip(3))"
     )]
     agents: Vec<Setting<HostRef>>,
     /// The name of the data centre. It is part of the DNS names that Consul answers, and of its data.
@@ -120,9 +122,9 @@ impl Consul {
     /// Registers the instances of these hosts too, with a client agent on each host.
     #[track_caller]
     #[must_use]
-    pub fn agents(mut self, hosts: impl IntoIterator<Item = HostRef>) -> Self {
+    pub fn agents(mut self, hosts: impl IntoIterator<Item: Borrow<HostRef>>) -> Self {
         let origin = Origin::caller();
-        let hosts = hosts.into_iter();
+        let hosts = crate::model::host_list(hosts).into_iter();
         self.agents
             .extend(hosts.map(|host| Setting::new(host, origin.clone())));
         self

@@ -226,7 +226,7 @@ fn a_server_forgets_how_long_it_was_down_before_it_starts() {
 
 #[test]
 fn a_single_server_has_a_gate_too() {
-    let mut cluster = cluster().development();
+    let mut cluster = cluster().disposable();
     cluster.add(Consul::new("consul").on([NODES[0]]));
     let plan = plan(&cluster, "hosts");
     let gates = plan.gates(&checked("consul"));

@@ -119,7 +119,7 @@ fn a_majority_does_not_move_without_consent() {
 
 #[test]
 fn a_member_without_peers_moves_as_it_likes() {
-    let mut cluster = cluster().development();
+    let mut cluster = cluster().disposable();
     cluster.add(Etcd::new("etcd").on([NODES[0]]));
     assert_eq!(plan(&cluster, "hosts").workloads[0].remembered, None);
 }

@@ -17,7 +17,7 @@ use crate::product::prometheus::Prometheus;
 
 /// NATS and two servers of Prometheus, with Grafana on another host.
 fn watched(grafana: impl FnOnce(Grafana) -> Grafana) -> Cluster {
-    let mut cluster = cluster().development();
+    let mut cluster = cluster().disposable();
     cluster.add(Nats::new("nats").on(NODES));
     let prometheus = cluster.add(Prometheus::new("prometheus").on([NODES[0], NODES[1]]));
     let shown = Grafana::new("grafana").on([NODES[2]]);
@@ -182,7 +182,7 @@ fn series_come_from_a_server_that_collects_them() {
     let mut nothing = cluster();
     nothing.add(Grafana::new("grafana").on([NODES[0]]));
     assert_eq!(codes(&nothing), ["error L1121"]);
-    let mut aggregates = cluster().development();
+    let mut aggregates = cluster().disposable();
     let prometheus = aggregates.add(Prometheus::new("prometheus").on([NODES[0]]));
     let overview = Prometheus::new("overview").on([NODES[1]]);
     let overview = aggregates.add(overview.federating(&prometheus));

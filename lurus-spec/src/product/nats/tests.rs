@@ -326,7 +326,7 @@ fn the_edge_of_each_rule_is_fine() {
 #[test]
 fn a_client_always_finds_a_server_that_takes_its_password() {
     let turns = |servers: usize| {
-        let mut cluster = cluster_of_six().development();
+        let mut cluster = cluster_of_six().disposable();
         cluster.add(Nats::new("nats").on(SIX[..servers].to_vec()));
         let mut plan = plan(&cluster, "local");
         let rotation = plan
@@ -455,7 +455,7 @@ fn messages_may_be_larger_than_the_default() {
 #[test]
 fn a_single_server_waits_for_no_peer() {
     for state in [Encryption::Off, Encryption::Required] {
-        let mut cluster = cluster_of_six().development().encryption(state);
+        let mut cluster = cluster_of_six().disposable().encryption(state);
         let nats = Nats::new("nats").on([NODES[0]]);
         cluster.add(nats.stream(orders().replicas(1)));
         cluster.add(Prometheus::new("prometheus").on([NODES[0]]));

@@ -114,12 +114,12 @@ Add the domain names and their routes, with the references that `add` returned:
 const ROOM: Rule = Rule {
     code: "L1236",
     ensures: "Warn if Nginx has too little memory for the largest request body that it allows.",
-    explain: r#"Nginx receives a whole request body before it passes it on, so that a slow upload holds no worker of the service. Without
-`.buffer_on_disk()` it keeps bodies in a part of its memory. If four of the largest do not fit there, ordinary routes pass uploads on as they
+    explain: r#"Nginx receives a whole request body before it passes it on, so that a slow upload holds no worker of the service. With
+`.buffer_in_memory()` it keeps bodies in a part of its memory. If four of the largest do not fit there, ordinary routes pass uploads on as they
 arrive: Gunicorn then kills a worker after 30 s, and Django reads a body without `Content-Length` as empty. Streaming routes always buffer, and
 refuse a body that does not fit with 500.
 
-Add `.buffer_on_disk()`, or lower `.max_body(…)`. A route with `.unbuffered()` needs no space."#,
+Remove `.buffer_in_memory()`, or lower `.max_body(…)`. A route with `.unbuffered()` needs no space."#,
     source: "ngx_http_core_module: client_body_temp_path; Linux, cgroup v2: pages of a tmpfs count for the process that writes them",
     check: Check::Described(room),
 };
@@ -381,13 +381,13 @@ fn room(view: &View<'_>, report: &mut Report) {
         ) in nginx.own_body_limits()
         {
             let is_held = !route.unbuffered && (route.streaming || nginx.buffers_requests());
-            if is_held && nginx.buffer_on_disk.is_none() && (limit > room || limit.bytes() == 0) {
+            if is_held && !nginx.buffers_on_disk() && (limit > room || limit.bytes() == 0) {
                 report.push(
                     ROOM.warning(format!(
                         "`{name}` allows larger request bodies than fit into its {room} for them"
                     ))
                     .primary(origin, "such an upload fails with 500")
-                    .help("add `.buffer_on_disk()` to the edge, or `.unbuffered()` to the route"),
+                    .help("remove `.buffer_in_memory()` from the edge, or add `.unbuffered()` to the route"),
                 );
             }
         }
@@ -409,7 +409,7 @@ fn room(view: &View<'_>, report: &mut Report) {
                         small.map_or(allowed, |set| set.origin.clone()),
                         format!("four of the largest bodies do not fit into {room}"),
                     )
-                    .help("add `.buffer_on_disk()`, or lower `.max_body(…)`"),
+                    .help("remove `.buffer_in_memory()`, or lower `.max_body(…)`"),
                 );
             }
             continue;

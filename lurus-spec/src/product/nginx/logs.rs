@@ -13,7 +13,7 @@ pub(super) const HARMLESS: Rule = Rule {
     code: "L1261",
     ensures: "Ensure logging cannot stop Nginx.",
     explain: r#"While the container runtime restarts, nobody reads the output of a container, and a worker that logs there blocks after a few hundred
-requests. So the access log is a file of limited size, which `cargo xtask logs` reads. Without `.buffer_on_disk()`, that file shares the memory
+requests. So the access log is a file of limited size, which `cargo xtask logs` reads. With `.buffer_in_memory()`, that file shares the memory
 for request bodies.
 
 To ship the log, send it over UDP, which never blocks:
@@ -29,10 +29,10 @@ impl Nginx {
     }
 
     pub(super) fn access_log_limit(&self) -> Size {
-        match (&self.access_log, &self.buffer_on_disk) {
+        match (&self.access_log, self.buffers_on_disk()) {
             (Some(set), _) => set.value,
-            (None, Some(_)) => Size::mib(256),
-            (None, None) => Size::of_bytes(self.room_for_bodies().bytes() / 16),
+            (None, true) => Size::mib(256),
+            (None, false) => Size::of_bytes(self.room_for_bodies().bytes() / 16),
         }
     }
 }
@@ -40,14 +40,14 @@ impl Nginx {
 fn harmless(view: &View<'_>, report: &mut Report) {
     for (nginx, _) in view.all::<Nginx>() {
         let most = Size::of_bytes(nginx.room_for_bodies().bytes() / 8);
-        if let (Some(set), None) = (&nginx.access_log, &nginx.buffer_on_disk)
+        if let (Some(set), false) = (&nginx.access_log, nginx.buffers_on_disk())
             && set.value > most
         {
             report.push(
                 HARMLESS
                     .error("the access log would take the memory for request bodies")
                     .primary(set.origin.clone(), format!("more than {most}"))
-                    .help("add `.buffer_on_disk()`, which moves both to the disk"),
+                    .help("remove `.buffer_in_memory()`, which moves both to the disk"),
             );
         }
         for written in Written::all(nginx) {

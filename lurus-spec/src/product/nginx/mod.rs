@@ -194,14 +194,15 @@ pub struct Nginx {
         call = ".compress()"
     )]
     compress: Option<Setting<bool>>,
-    /// Whether it buffers slow uploads and downloads on the host's disk, so that their size does not matter.
+    /// Whether it buffers slow uploads and downloads on the host's disk, so that their size does not matter. `.buffer_in_memory()` uses
+    /// 256MiB of its memory instead.
     /// A platform's own edge streams them instead.
     ///
     /// On disk, Nginx buffers up to 1 GiB of each response, and stops buffering when the disk is 90 % full and has less than 10 GiB free.
     /// In memory, it buffers at most 32 MiB of a response, and stops buffering responses when half of the 256 MiB is used. Either way, it
     /// resumes an hour after enough space has become free.
     #[option(
-        default = "in 256MiB of its memory",
+        default = "yes",
         cost = "recreate",
         manual,
         entrusted,
@@ -210,9 +211,9 @@ pub struct Nginx {
     buffer_on_disk: Option<Setting<bool>>,
     /// Size limit of each instance's access log. At the limit, its older half is deleted. `0B` turns it off.
     ///
-    /// Without `.buffer_on_disk()`, the log is in memory, and lost at a restart.
+    /// With `.buffer_in_memory()`, the log is in memory, and lost at a restart.
     #[option(
-        default = "256MiB with `.buffer_on_disk()`, otherwise a sixteenth of the memory for bodies (16MiB)",
+        default = "256MiB, or with `.buffer_in_memory()` a sixteenth of the memory for bodies (16MiB)",
         cost = "reload",
         call = r#".access_log("32MiB")"#
     )]
@@ -281,11 +282,19 @@ impl Nginx {
         self
     }
 
-    /// Buffers slow uploads and downloads on the host's disk.
+    /// Buffers slow uploads and downloads on the host's disk, which is the default.
     #[track_caller]
     #[must_use = "a setter returns the component that it changed"]
     pub fn buffer_on_disk(mut self) -> Self {
         self.buffer_on_disk = Some(Setting::new(true, Origin::caller()));
+        self
+    }
+
+    /// Buffers slow uploads and downloads in its memory, where large ones may not fit.
+    #[track_caller]
+    #[must_use = "a setter returns the component that it changed"]
+    pub fn buffer_in_memory(mut self) -> Self {
+        self.buffer_on_disk = Some(Setting::new(false, Origin::caller()));
         self
     }
 
@@ -538,7 +547,8 @@ impl Component for Nginx {
     }
 
     fn changed_defaults(&self, _cluster: &Cluster) -> Vec<ChangedDefault> {
-        Vec::from_iter(guards::changed_default(self))
+        let of_guards = guards::changed_default(self).into_iter();
+        of_guards.chain([sizes::BUFFERS]).collect()
     }
 
     fn differs_in_development(&self) -> bool {

@@ -44,7 +44,7 @@ pub(super) fn operations(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<Procedur
         "drain": nginx.drain_or_default().value.to_string(),
         "most_requests": nginx.most_client_requests(),
         "room": nginx.room_for_bodies().to_string(),
-        "on_disk": nginx.buffer_on_disk.is_some(),
+        "on_disk": nginx.buffers_on_disk(),
     });
     runbook(
         include_str!("runbook.md.hbs"),

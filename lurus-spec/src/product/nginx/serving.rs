@@ -17,7 +17,7 @@ pub(super) fn describe(nginx: &Nginx, lowering: &Lowering<'_>, edge: &mut Worklo
         edge.internal.host_kernel.push(retransmissions());
     }
     edge.internal.derived = nginx.derived(&lowering.site);
-    if nginx.buffer_on_disk.is_some() {
+    if nginx.buffers_on_disk() {
         edge.container.disk_scratch = Some(checked(ON_DISK));
     }
     // Behind round-robin DNS, a new container refuses requests.

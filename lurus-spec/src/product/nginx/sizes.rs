@@ -1,9 +1,8 @@
 //! The workers of an instance, its memory, and where it buffers slow clients.
-//!
-//! Nginx gets a volume only from `.buffer_on_disk()`. As a default, the volume would make a release of Lurus recreate every instance, and
-//! an instance refuses connections while it is recreated.
 
-use crate::component::Site;
+use std::borrow::Cow;
+
+use crate::component::{ChangedDefault, Site};
 use crate::literal::Size;
 use crate::model::Setting;
 use crate::plan::Derived;
@@ -23,7 +22,21 @@ const BODIES: u64 = 4;
 /// In Alpine and Debian, every user may write there, and so also in a volume that is mounted there.
 pub(super) const ON_DISK: &str = "/var/tmp";
 
+pub(super) const BUFFERS: ChangedDefault = ChangedDefault {
+    option: "buffer_on_disk",
+    since: "0.8.0",
+    before: "false",
+    after: "true",
+    keep: Cow::Borrowed(".buffer_in_memory()"),
+    effect: "slow uploads and downloads and the access log then use the host's disk",
+    needs_consent: false,
+};
+
 impl Nginx {
+    pub(super) fn buffers_on_disk(&self) -> bool {
+        self.buffer_on_disk.as_ref().is_none_or(|set| set.value)
+    }
+
     pub(super) fn worker_count(&self, site: &Site<'_>) -> u32 {
         let cores = Smallest::of(&self.meta, site).map_or(1, |hosts| hosts.cores);
         let written = self.workers.as_ref();
@@ -32,7 +45,11 @@ impl Nginx {
 
     /// The folder for buffered bodies and the access log.
     pub(super) fn buffer_folder(&self) -> &'static str {
-        self.buffer_on_disk.as_ref().map_or("/tmp", |_| ON_DISK)
+        if self.buffers_on_disk() {
+            ON_DISK
+        } else {
+            "/tmp"
+        }
     }
 
     fn memory_for_workers(&self) -> Size {
@@ -46,7 +63,7 @@ impl Nginx {
     /// Whether a route keeps whole request bodies in memory, however large they may be.
     pub(super) fn has_streaming_bodies(&self) -> bool {
         let is_held = |route: &Route| route.streaming && !route.unbuffered && !route.is_grpc();
-        self.buffer_on_disk.is_none() && self.routes().any(is_held)
+        !self.buffers_on_disk() && self.routes().any(is_held)
     }
 
     /// The memory limit of an instance: its workers, and room for request bodies.
@@ -76,7 +93,7 @@ impl Nginx {
     pub(super) fn buffers_requests(&self) -> bool {
         let largest = self.max_body_or_default().value;
         let fits = largest.bytes() > 0 && largest.saturating_mul(BODIES) <= self.room_for_bodies();
-        self.buffer_on_disk.is_some() || fits
+        self.buffers_on_disk() || fits
     }
 
     /// The routes for which a directive overrides `.max_body(…)`, each with that size. Zero means no limit.
@@ -107,9 +124,9 @@ impl Nginx {
 
     /// How much of a response is kept for a slow client. The rest is read as fast as the client takes it.
     pub(super) fn response_buffer(&self) -> Size {
-        match self.buffer_on_disk {
-            Some(_) => Size::gib(1),
-            None => Size::of_bytes(self.room_for_bodies().bytes() / 8).in_whole_mib(),
+        match self.buffers_on_disk() {
+            true => Size::gib(1),
+            false => Size::of_bytes(self.room_for_bodies().bytes() / 8).in_whole_mib(),
         }
     }
 
@@ -123,9 +140,15 @@ impl Nginx {
             let why = format!("{workers} for the workers, and {bodies} for buffered bodies");
             Derived::new("mem_limit", self.instance_memory(), why, &[])
         });
-        let responses = self.buffer_on_disk.is_none().then(|| {
-            let why = "an eighth of the memory for buffered bodies, unless `.buffer_on_disk()` is written";
-            Derived::new("proxy_max_temp_file_size", self.response_buffer(), why, &["mem_limit"])
+        let responses = (!self.buffers_on_disk()).then(|| {
+            let why =
+                "an eighth of the memory for buffered bodies, because of `.buffer_in_memory()`";
+            Derived::new(
+                "proxy_max_temp_file_size",
+                self.response_buffer(),
+                why,
+                &["mem_limit"],
+            )
         });
         workers.into_iter().chain(memory).chain(responses).collect()
     }

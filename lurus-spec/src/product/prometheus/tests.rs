@@ -135,7 +135,7 @@ fn a_server_that_sends_alerts_nowhere_is_not_asked_whether_they_arrive() {
     );
     assert!(rules(&cluster, "prometheus").contains("PrometheusNoAlertmanager"));
     assert!(rules(&cluster, "overview").contains("PrometheusNoAlertmanager"));
-    let mut alone = crate::fixture::cluster().development();
+    let mut alone = crate::fixture::cluster().disposable();
     alone.add(Prometheus::new("prometheus").on([NODES[0]]));
     let alone = rules(&alone, "prometheus");
     assert!(!alone.contains("PrometheusNoAlertmanager"));
@@ -264,7 +264,7 @@ fn servers_have_the_authority_one_step_before_they_scrape_with_it() {
 
 #[test]
 fn a_federation_alerts_through_the_alertmanager_of_its_source() {
-    let mut cluster = cluster().development();
+    let mut cluster = cluster().disposable();
     let alertmanager = cluster.add(Alertmanager::new("alertmanager").on([NODES[0]]));
     let source = cluster.add(
         Prometheus::new("prometheus")

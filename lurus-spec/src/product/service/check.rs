@@ -47,7 +47,7 @@ requests fail.
 read `REDIS_CONN_STRING` as the URL of one server. Give it a Redis of its own, or leave the variable out if the service
 works without Redis:
 
-    let cache = cluster.add(Redis::new("cache").on(on().take(1)));
+    let cache = cluster.add(Redis::new("cache").on(hosts.take(1)));
     cluster.add(Service::new("new-api", …).speaks(RedisClient::Single).env("REDIS_CONN_STRING", cache.url()));"#,
     source: "Redis Cluster specification, MOVED redirection; QuantumNous/new-api, common/redis.go: redis.ParseURL(REDIS_CONN_STRING)",
     check: Check::Described(speaks),

@@ -76,6 +76,7 @@ fn whole() -> Cluster {
             .metrics("/metrics")
             .timeout("120s"),
     );
+    cluster.connection_files(&Service::named("web"));
     cluster
 }
 
@@ -140,7 +141,8 @@ fn only_used_names_are_listed_and_required() {
     let [names, required] = certified(&named, "pg-1");
     assert_eq!(names, required);
 
-    let addressed = with(web().by_address());
+    let mut addressed = with(web().by_address());
+    addressed.connection_files(&Service::named("web"));
     assert_eq!(certified(&addressed, "pg-1"), [names, String::new()]);
     let connections = file(&addressed, "hosts/node-2/connections/web.env");
     assert!(!connections.contains("node-2"), "{connections}");

@@ -24,8 +24,8 @@ So the service with `.volume(…)` has one host and no schedule. It has one inst
 Other services on its host mount the volume with `.shares(…)`, and
 they may have several instances or a schedule. A backup reads the files as the service's user, so it needs `.user(…)`.
 
-    let web = cluster.add(Service::new("web", …).on(on().take(1)).user(1000).volume("uploads", "/app/uploads", "10GiB"));
-    cluster.add(Service::new("worker", …).on(on().take(1)).user(1000).shares(&web, "uploads", "/app/uploads"));"#,
+    let web = cluster.add(Service::new("web", …).on(hosts.take(1)).user(1000).volume("uploads", "/app/uploads", "10GiB"));
+    cluster.add(Service::new("worker", …).on(hosts.take(1)).user(1000).shares(&web, "uploads", "/app/uploads"));"#,
     source: "The Twelve-Factor App, VI: processes share nothing",
     check: Check::Described(volumes),
 };

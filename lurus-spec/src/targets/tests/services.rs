@@ -49,7 +49,8 @@ fn stubborn() -> Cluster {
             .probe_with(ProbeTool::Wget),
     );
     let asking = Service::new("web", APP).on([NODES[2]]).user(1000);
-    cluster.add(asking.env("API", api.url()));
+    let web = cluster.add(asking.env("API", api.url()));
+    cluster.connection_files(&web);
     cluster
 }
 

@@ -82,7 +82,7 @@ pub(super) fn bucket(name: &str) -> Bucket {
 
 /// A cluster with a component and with those that it needs.
 pub(super) fn around(component: impl Component) -> Cluster {
-    let mut cluster = empty(inventory()).development().book(Language::English);
+    let mut cluster = empty(inventory()).disposable().book(Language::English);
     cluster.components = needed_by(component.kind());
     cluster.components.push(Box::new(component));
     cluster
@@ -203,7 +203,7 @@ fn service(all: &mut Vec<Case>) {
 fn databases(all: &mut Vec<Case>) {
     let mut of = component!(all, Patroni, pg);
     plain! { of, "150|250"; max_connections }
-    plain! { of, BOOLEANS; synchronous synchronous_strict }
+    plain! { of, BOOLEANS; query_statistics synchronous synchronous_strict }
     calls! { of, v;
         NAMES => etcd(&Etcd::new(v).reference()),
         "8MB|9MB" => parameter("work_mem", v),
@@ -217,14 +217,14 @@ fn databases(all: &mut Vec<Case>) {
         .etcd(&etcd().reference())
         .database("app"));
     plain! { of, NUMBERS; max_connections workers replicas }
-    plain! { of, BOOLEANS; synchronous synchronous_strict }
+    plain! { of, BOOLEANS; query_statistics synchronous synchronous_strict }
     calls! { of, v; NAMES => etcd(&Etcd::new(v).reference()), "8MB|9MB" => parameter("work_mem", v), }
 
     let mut of = component!(all, Streaming, || Streaming::new("pg")
         .on(NODES)
         .database("app"));
     plain! { of, "150|250"; max_connections }
-    plain! { of, BOOLEANS; synchronous }
+    plain! { of, BOOLEANS; query_statistics synchronous }
     calls! { of, v; HOSTS => primary(HostRef::new(v)), "8MB|9MB" => parameter("work_mem", v), }
 
     let mut of = component!(all, ManagedPostgres, || ManagedPostgres::new("pg")
@@ -297,7 +297,7 @@ fn stores(all: &mut Vec<Case>) {
 fn edges(all: &mut Vec<Case>) {
     let mut of = component!(all, Nginx, edge);
     plain! { of, NUMBERS; tries connections client_requests workers }
-    flags! { of; proxy_protocol underscores_in_headers compress buffer_on_disk log_errors_only }
+    flags! { of; proxy_protocol underscores_in_headers compress buffer_on_disk buffer_in_memory log_errors_only }
     calls! { of, v;
         DOMAINS => serves(site(v)),
         RANGES => behind(v),

@@ -21,7 +21,7 @@ const RULES: &[Rule] = &[Rule {
 
 pub(super) fn add(all: &mut Vec<Case>) {
     let mut of = Cases::<Cluster>::new(all, "Cluster", || small(inventory()), |it| it);
-    flags! { of; without_connection_files without_failover disposable development }
+    flags! { of; without_connection_files without_failover disposable }
     calls! { of, v;
         NAMES => formerly(v),
         NAMES => prefix(v),

@@ -106,7 +106,7 @@ fn a_change_on_two_hundred_hosts_stands_once() {
     let [old, new] = ["info", "debug"].map(|level| {
         let (networks, images) = (template.networks().to_vec(), template.images().to_vec());
         let cluster = Cluster::new("shop", Inventory::new(networks, hosts.clone(), images));
-        let mut cluster = cluster.network(NetworkRef::new("lan")).development();
+        let mut cluster = cluster.network(NetworkRef::new("lan")).disposable();
         let web = Service::new("web", ImageRef::new("web")).on(on.clone());
         cluster.add(web.env("LOG", level));
         edited(|_| cluster)

@@ -16,7 +16,7 @@ fn empty_cluster() -> prelude::Cluster {
     prelude::Cluster::new("shop", inventory())
         .network(networks::DATA)
         .trusts(networks::DATA)
-        .development()
+        .disposable()
 }
 
 /// The notes on members that stop together while others are down and others lead, or the refusal. Names are separated by spaces.

@@ -64,12 +64,13 @@ impl Files {
     pub fn clusters(&self, name: Option<&str>) -> Result<Vec<Cluster>, Refusal> {
         let mut clusters = description::clusters(&self.0, name).map_err(Refusal)?;
         clusters.retain(|cluster| name.is_some() || cluster.is_for(&Local));
-        // The hosts of the test have no systemd.
         for cluster in &mut clusters {
-            cluster.journal = None;
             cluster.skips_team_rules = true;
         }
-        Ok(clusters)
+        // The hosts of the test have no systemd.
+        Ok(Vec::from_iter(
+            clusters.into_iter().map(|it| it.journal("0B")),
+        ))
     }
 
     /// Compiles a cluster, and prints the findings that refuse it.

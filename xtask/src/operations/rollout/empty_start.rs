@@ -30,9 +30,8 @@ impl Rollout<'_> {
         let is_empty = observed
             .machines()
             .all(|(_, facts)| facts.containers.is_empty() && facts.volumes.is_disjoint(&volumes));
-        let is_stated =
-            |option: &str| !recorded(&self.compiled.record, &Subject::Cluster, option).is_empty();
-        let has_value = !volumes.is_empty() && !is_stated("disposable");
+        let disposable = recorded(&self.compiled.record, &Subject::Cluster, "disposable");
+        let has_value = !volumes.is_empty() && disposable.is_empty();
         if options.on != On::Hosts || options.starts_empty || !is_empty || !has_value {
             return Ok(String::new());
         }
@@ -51,9 +50,9 @@ impl Rollout<'_> {
             .is_some_and(|mark| mark.exists())
         {
             "this clone has deployed it before".to_owned()
-        } else if is_ci && !is_stated("development") {
+        } else if is_ci {
             "a CI job cannot tell whether it has run before".to_owned()
-        } else if !is_stated("development") && self.came_from_elsewhere(options) {
+        } else if self.came_from_elsewhere(options) {
             "this clone cannot tell whether another one has deployed it".to_owned()
         } else {
             return Ok(format!(

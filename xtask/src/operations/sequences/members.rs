@@ -34,7 +34,7 @@ pub(super) fn site(numbers: &[u8]) -> (Cluster, Vec<HostRef>) {
     let inventory = Inventory::new(template.networks().to_vec(), hosts.collect(), images);
     let lan = NetworkRef::new("lan");
     let cluster = Cluster::new("shop", inventory).network(lan).trusts(lan);
-    (cluster.development(), handles)
+    (cluster.disposable(), handles)
 }
 
 /// What `gen` would refuse.

@@ -118,7 +118,7 @@ mod tests {
         let mut cluster = Cluster::new("shop", minimal::inventory())
             .network(networks::DATA)
             .trusts(networks::DATA)
-            .development();
+            .disposable();
         let etcd = cluster.add(Etcd::new("etcd").on(all));
         cluster.add(
             Citus::new("pg")

@@ -11,7 +11,7 @@ const OWN: &str = "local/secrets/.env";
 fn described() -> Vec<Cluster> {
     let mut cluster = Cluster::new("shop", minimal::inventory())
         .network(minimal::networks::DATA)
-        .development()
+        .disposable()
         .may_be_lost("only tests write to it");
     let managed = ManagedPostgres::new("pg").host("pg.example.com");
     let pg = cluster.add(managed.database("orders"));

@@ -30,7 +30,7 @@ const EXEMPT: &[&str] = &[
 
 /// A monitored cluster with a store of this kind, which is called `store`.
 fn with_store(kind: &str) -> Cluster {
-    let mut cluster = cluster().development();
+    let mut cluster = cluster().disposable();
     cluster.add(Prometheus::new("prometheus").on([NODES[0]]));
     cluster.add(NodeExporter::new("node-exporter").on(NODES));
     let etcd = cluster.add(Etcd::new("etcd").on(NODES));

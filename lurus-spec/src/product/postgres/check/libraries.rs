@@ -85,7 +85,8 @@ pub(super) fn unloaded(rule: &Rule, server: &Server<'_>, report: &mut Report) {
     let extensions = databases.flat_map(|set| &set.value.extensions);
     let loaded = extensions.filter_map(|set| extensions::library(set.value.as_str()));
     let named = settings::named_libraries(server.parameters).map(|(name, _)| plain(name));
-    let loaded: Vec<&str> = loaded.chain(named).collect();
+    let statistics = server.query_statistics.then_some(extensions::STATISTICS);
+    let loaded: Vec<&str> = loaded.chain(named).chain(statistics).collect();
     for Setting { value, origin } in server.parameters {
         let name = value.name.as_str().to_ascii_lowercase();
         let library = name

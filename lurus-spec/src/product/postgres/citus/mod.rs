@@ -122,6 +122,7 @@ impl Citus {
             synchronous: self.synchronous_or_default().value,
             image: Some((&CITUS, CITUS.built)),
             sizes: Some(self.sizes()),
+            query_statistics: self.query_statistics_or_default().value,
         }
     }
 
@@ -140,6 +141,7 @@ impl Citus {
             physical_slots: Vec::new(),
             max_connections: self.max_connections.clone(),
             lock_queue_timeout: Some(self.lock_queue_timeout_or_default()),
+            query_statistics: Some(self.query_statistics_or_default()),
             memory_share: self.memory_share.clone(),
             disk: self.disk.clone(),
             disk_share: self.disk_share.clone(),

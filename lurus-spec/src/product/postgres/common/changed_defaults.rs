@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use crate::component::ChangedDefault;
 use crate::literal::Duration;
 use crate::model::Setting;
-use crate::product::postgres::common::{ServerParameter, SqlDatabase};
+use crate::product::postgres::common::{ServerParameter, SqlDatabase, extensions, settings};
 
 const BOUND_VALUES: ChangedDefault = ChangedDefault {
     option: "log_parameter_max_length",
@@ -34,6 +34,16 @@ const LOCK_QUEUE: ChangedDefault = ChangedDefault {
     after: "3s",
     keep: Cow::Borrowed(".lock_queue_timeout(\"0s\")"),
     effect: "a statement such as `ALTER TABLE` is then canceled if it waits longer for a lock while queries queue up behind it",
+    needs_consent: false,
+};
+
+const QUERY_STATISTICS: ChangedDefault = ChangedDefault {
+    option: "query_statistics",
+    since: "0.8.0",
+    before: "false",
+    after: "true",
+    keep: Cow::Borrowed(".query_statistics(false)"),
+    effect: "the servers then load `pg_stat_statements`",
     needs_consent: false,
 };
 
@@ -71,7 +81,12 @@ pub(in crate::product) fn changed_defaults(
     let without_ca = databases.iter().filter(|set| set.value.source_ca.is_none());
     let mut sources = without_ca.flat_map(|set| &set.value.source);
     let was_unverified = sources.any(|set| set.value.parts().ssl_mode.is_none());
+    let described = databases.iter().flat_map(|set| &set.value.extensions);
+    let named = settings::named_libraries(parameters).map(|(name, _)| name);
+    let mut loaded = described.map(|set| set.value.as_str()).chain(named);
+    let had_statistics = loaded.any(|name| name == extensions::STATISTICS);
     let all = [
+        (QUERY_STATISTICS, !had_statistics),
         (BOUND_VALUES, !is_set),
         (SOURCE, was_unverified),
         (LOCK_QUEUE, lock_queue_timeout.is_none()),

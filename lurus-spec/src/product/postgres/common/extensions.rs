@@ -11,6 +11,9 @@ use crate::literal::Image;
 /// makes up for runs that were due while there was no primary.
 pub(in crate::product) const CRON: &str = "pg_cron";
 
+/// The extension that counts the time of each statement, in all databases of a server.
+pub(in crate::product) const STATISTICS: &str = "pg_stat_statements";
+
 /// A package with extensions. An image has it if its tag has its mark, as `4.1.6-pg16-pgvector` does. A release after
 /// the mark pins the package: `-pgvector0.8.1`.
 #[derive(Debug)]
@@ -163,7 +166,7 @@ const INCLUDED: &[&str] = &[
 /// Extensions whose library the server loads when it starts (`shared_preload_libraries`). Each has the name of its library.
 const LOADED: [&str; 5] = [
     CRON,
-    "pg_stat_statements",
+    STATISTICS,
     "pg_wait_sampling",
     "pgaudit",
     "timescaledb",

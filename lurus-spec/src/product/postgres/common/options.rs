@@ -40,6 +40,10 @@ macro_rules! with_servers {
             /// unless a superuser runs it. `"0s"` lets it wait.
             #[option(default_value = "3s", cost = "nothing", call = r#".lock_queue_timeout("10s")"#)]
             pub(super) lock_queue_timeout: Option<Setting<crate::literal::Duration>>,
+            /// Whether servers load `pg_stat_statements`, so that `cargo xtask queries` shows the statements with the most time in total. Its view is in
+            /// the database `postgres`; `.extension("pg_stat_statements")` adds it to another.
+            #[option(default_value = "true", cost = "procedure", plain, call = ".query_statistics(false)")]
+            pub(super) query_statistics: Option<Setting<bool>>,
             /// The memory of each member, as a share of its smallest host. Buffers, connections, parallel workers, autovacuum and planner
             /// costs then follow the memory, the cores and the kind of disk. A written `.memory(…)` or parameter wins.
             #[option(

@@ -54,6 +54,8 @@ pub(in crate::product) struct Server<'a> {
     pub(in crate::product) image: Option<(&'static Base, &'static str)>,
     /// `None` if somebody outside runs it.
     pub(in crate::product) sizes: Option<SizeOptions<'a>>,
+    /// Whether it loads `pg_stat_statements` even if no database has that extension.
+    pub(in crate::product) query_statistics: bool,
 }
 
 /// Values for `user_lookup.sql.hbs`.

@@ -237,12 +237,14 @@ pub(in crate::product) fn libraries_in<'p>(
 fn libraries(
     databases: &[Setting<SqlDatabase>],
     parameters: &[Setting<ServerParameter>],
+    query_statistics: bool,
 ) -> Option<String> {
     let extensions = databases.iter().flat_map(|set| &set.value.extensions);
     let needed = extensions.filter_map(|set| extensions::library(set.value.as_str()));
     let named = libraries_in(parameters, &[LIBRARIES]).map(|(name, _)| name);
+    let statistics = query_statistics.then_some(extensions::STATISTICS);
     let mut libraries: Vec<&str> = Vec::new();
-    for library in needed.chain(named) {
+    for library in needed.chain(named).chain(statistics) {
         if !libraries.contains(&library) {
             libraries.push(library);
         }
@@ -272,8 +274,9 @@ pub(in crate::product) fn jobs_in(databases: &[Setting<SqlDatabase>]) -> Option<
 pub(in crate::product) fn for_extensions(
     databases: &[Setting<SqlDatabase>],
     parameters: &[Setting<ServerParameter>],
+    query_statistics: bool,
 ) -> Vec<(&'static str, String)> {
-    let libraries = libraries(databases, parameters);
+    let libraries = libraries(databases, parameters, query_statistics);
     let libraries = libraries.map(|names| (LIBRARIES, names));
     let jobs = jobs_in(databases).into_iter().flat_map(|database| {
         // Without background workers, jobs log in over the network, and have no password.
@@ -307,6 +310,7 @@ pub(in crate::product) fn retained_wal(
     sizes: &Sizes,
     meta: &Meta,
     parameters: &[Setting<ServerParameter>],
+    query_statistics: bool,
 ) -> Option<String> {
     let derived = derived(sizes, meta);
     let mut all = derived.iter().chain(parameters);
@@ -365,10 +369,11 @@ mod tests {
             "auto_explain, pg_stat_statements",
         )];
         assert_eq!(
-            libraries(&databases, &own).as_deref(),
+            libraries(&databases, &own, true).as_deref(),
             Some("timescaledb,pg_stat_statements,auto_explain")
         );
-        assert_eq!(libraries(&[], &[]), None);
+        assert_eq!(libraries(&[], &[], true).unwrap(), "pg_stat_statements");
+        assert_eq!(libraries(&[], &[], false), None);
     }
 
     #[test]
@@ -377,7 +382,7 @@ mod tests {
         let reports = SqlDatabase::new("reports").extension("pg_cron");
         let databases = [orders, reports].map(|own| Setting::new(own, Origin::caller()));
         let set = |parameters: &[Setting<ServerParameter>]| {
-            let all = for_extensions(&databases, parameters).into_iter();
+            let all = for_extensions(&databases, parameters, false).into_iter();
             let lines = all.map(|(name, value)| line(name, &value));
             lines.collect::<Vec<_>>().join("\n")
         };
@@ -387,7 +392,7 @@ mod tests {
         );
         let own = [parameter("cron.use_background_workers", "off")];
         assert!(!set(&own).contains("workers"), "{}", set(&own));
-        assert!(for_extensions(&databases[..1], &[]).is_empty());
+        assert!(for_extensions(&databases[..1], &[], false).is_empty());
     }
 
     #[test]

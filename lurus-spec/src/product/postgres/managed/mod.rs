@@ -96,6 +96,7 @@ impl ManagedPostgres {
             synchronous: false,
             image: None,
             sizes: None,
+            query_statistics: false,
         }
     }
 

@@ -370,7 +370,9 @@ fn parameters(servers: &Servers<'_>, site: &Site<'_>) -> Node {
         "wal_sender_timeout",
         (waits_for_one && !is_logical).then_some("15s"),
     );
-    let needed = settings::for_extensions(&patroni.databases, &patroni.parameters).into_iter();
+    let statistics = patroni.query_statistics_or_default().value;
+    let needed =
+        settings::for_extensions(&patroni.databases, &patroni.parameters, statistics).into_iter();
     let parameters = needed.fold(parameters, |parameters, (name, value)| {
         parameters.with(name, value)
     });

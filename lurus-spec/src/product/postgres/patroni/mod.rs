@@ -189,6 +189,7 @@ impl Patroni {
             synchronous: self.is_synchronous(),
             image: Some((&POSTGRES, POSTGRES.built)),
             sizes: Some(self.sizes()),
+            query_statistics: self.query_statistics_or_default().value,
         }
     }
 

@@ -106,7 +106,7 @@ fn members_are_spread() {
         ["error L0205"]
     );
     assert!(codes(&database(|pg| pg.synchronous_strict(true))).is_empty());
-    let development = around(cluster().development(), Etcd::new("etcd").on([one]), |pg| {
+    let development = around(cluster().disposable(), Etcd::new("etcd").on([one]), |pg| {
         pg.on([one])
     });
     assert!(codes(&development).is_empty());

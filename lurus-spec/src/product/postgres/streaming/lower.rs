@@ -63,7 +63,9 @@ fn chosen(streaming: &Streaming, sizes: &Sizes) -> Vec<String> {
         settings::line("effective_cache_size", &format!("{}MB", mib / 4 * 3))
     });
     let derived = settings::derived(sizes, &streaming.meta);
-    let needed = settings::for_extensions(&streaming.databases, &streaming.parameters).into_iter();
+    let statistics = streaming.query_statistics_or_default().value;
+    let needed = settings::for_extensions(&streaming.databases, &streaming.parameters, statistics)
+        .into_iter();
     let needed = needed.map(|(name, value)| settings::line(name, &value));
     let parameters = derived
         .iter()

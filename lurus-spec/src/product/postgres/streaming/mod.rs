@@ -87,6 +87,7 @@ impl Streaming {
             synchronous: self.is_synchronous(),
             image: Some((&POSTGRES, self.image_name(site))),
             sizes: Some(self.sizes()),
+            query_statistics: self.query_statistics_or_default().value,
         }
     }
 

@@ -170,7 +170,7 @@ fn the_book_compares_standbys_before_it_promotes_one() {
 
 #[test]
 fn a_rollout_waits_only_for_servers_that_the_proxy_has() {
-    let mut cluster = crate::fixture::cluster().development();
+    let mut cluster = crate::fixture::cluster().disposable();
     let pg = cluster.add(Streaming::new("pg").on(NODES).database("orders"));
     cluster.add(HaProxy::new("haproxy").on([NODES[0]]).postgres(&pg));
     let page = file(&cluster, "book/hosts/components/haproxy.md");

@@ -21,6 +21,7 @@ mod vitals;
 #[cfg(test)]
 mod tests;
 
+use std::borrow::Borrow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::component::observe::exporters;
@@ -69,7 +70,7 @@ pub struct RedisCluster {
         default = "none",
         cost = "procedure",
         manual,
-        call = ".further_shards(on().skip(3))"
+        call = ".further_shards(hosts.skip(3))"
     )]
     further_shards: Vec<Setting<HostRef>>,
     /// Number of shards, counted from the last one, whose keys move to the other shards, without downtime. Their members
@@ -211,8 +212,8 @@ impl RedisCluster {
     /// Default: the compiler's choice. Each call places one shard; shards count from 1.
     #[track_caller]
     #[must_use = "a setter returns the component that it changed"]
-    pub fn place(mut self, shard: u32, hosts: impl IntoIterator<Item = HostRef>) -> Self {
-        let hosts = hosts.into_iter().collect();
+    pub fn place(mut self, shard: u32, hosts: impl IntoIterator<Item: Borrow<HostRef>>) -> Self {
+        let hosts = crate::model::host_list(hosts);
         self.placements
             .push(Setting::new(Placement { shard, hosts }, Origin::caller()));
         self
@@ -224,9 +225,9 @@ impl RedisCluster {
     /// Default: none. Each call adds more shards.
     #[track_caller]
     #[must_use = "a setter returns the component that it changed"]
-    pub fn further_shards(mut self, hosts: impl IntoIterator<Item = HostRef>) -> Self {
+    pub fn further_shards(mut self, hosts: impl IntoIterator<Item: Borrow<HostRef>>) -> Self {
         let origin = Origin::caller();
-        let hosts = hosts.into_iter();
+        let hosts = crate::model::host_list(hosts).into_iter();
         self.further_shards
             .extend(hosts.map(|host| Setting::new(host, origin.clone())));
         self

@@ -33,7 +33,8 @@ fn used(redis: Redis, change: impl FnOnce(Service) -> Service) -> Cluster {
         .on(NODES)
         .speaks(RedisClient::Single)
         .env("REDIS_CONN_STRING", cache.url());
-    cluster.add(change(web));
+    let web = cluster.add(change(web));
+    cluster.connection_files(&web);
     cluster
 }
 
@@ -173,7 +174,7 @@ fn pools_leave_it_a_connection_for_everyone() {
 
 #[test]
 fn it_has_an_exporter_if_metrics_are_collected() {
-    let mut cluster = used(cache(), |web| web).development();
+    let mut cluster = used(cache(), |web| web).disposable();
     let runs = |cluster: &Cluster| {
         let plan = plan(cluster, "hosts");
         let mut workloads = plan.workloads.iter();
@@ -246,7 +247,8 @@ fn clients_say_the_same_for_one_host_and_for_many() {
         let cache = cluster.add(Redis::new("cache").on(hosts.to_vec()));
         cluster.add(HaProxy::new("haproxy").on(NODES).redis(&cache, 6380));
         let web = Service::new("web", ImageRef::new("app")).on(NODES);
-        cluster.add(web.env("REDIS_URL", cache.url()));
+        let web = cluster.add(web.env("REDIS_URL", cache.url()));
+        cluster.connection_files(&web);
         cluster
     };
     let url = |cluster: &Cluster| {

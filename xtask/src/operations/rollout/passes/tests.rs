@@ -21,7 +21,7 @@ fn clusters() -> Vec<Cluster> {
     let mut cluster = Cluster::new("shop", inventory())
         .network(networks::DATA)
         .trusts(networks::DATA)
-        .development()
+        .disposable()
         .may_be_lost("only tests write to it")
         .encryption(Encryption::Accepted);
     cluster.add(Redis::new("cache").on([hosts::NODE_1]));

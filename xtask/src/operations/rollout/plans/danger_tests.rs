@@ -45,7 +45,7 @@ fn cluster((option, value): (Text, Text)) -> dsl::Cluster {
         .trusts(networks::DATA)
         .book(dsl::Language::English)
         .without_target("local")
-        .development()
+        .disposable()
         .may_be_lost("only tests write to it");
     let (all, last) = (
         [hosts::NODE_1, hosts::NODE_2, hosts::NODE_3],

@@ -48,7 +48,7 @@ fn empty_cluster() -> Cluster {
     )
     .network(lan)
     .trusts(lan)
-    .development()
+    .disposable()
     .without_target("local")
 }
 

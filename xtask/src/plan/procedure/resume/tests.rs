@@ -93,7 +93,7 @@ fn a_citus_restore_of_an_earlier_release_goes_on() {
     let mut cluster = Cluster::new("shop", site)
         .network(lan)
         .trusts(lan)
-        .development();
+        .disposable();
     let etcd = cluster.add(Etcd::new("etcd").on([on[0]]));
     let pg = cluster.add(Citus::new("pg").on(on).etcd(&etcd).database("app"));
     cluster.add(
