@@ -4,6 +4,8 @@ mod architecture;
 mod claims;
 mod compiler;
 mod manual;
+#[path = "shop/one_host.rs"]
+mod one_host;
 mod rules;
 #[cfg(target_os = "linux")]
 mod scripts;

@@ -26,7 +26,11 @@ fn template(hosts: usize) -> Cluster {
     let lan = NetworkRef::new("lan");
     let cluster = Cluster::new("shop", inventory).network(lan).trusts(lan);
     let hosts = &shop::inventory::production::hosts::ALL[..hosts];
-    shop::system(cluster, hosts, "shop.example.com").without_target("local")
+    let cluster = shop::system(cluster, hosts, "shop.example.com").without_target("local");
+    match hosts.len() {
+        1 => crate::one_host::fitted(cluster),
+        _ => cluster,
+    }
 }
 
 /// Two instances of 1 GiB, uploads and an off-site copy.

@@ -4,4 +4,5 @@ mod book;
 mod readme;
 mod reference;
 mod repository;
+mod template;
 mod wording;

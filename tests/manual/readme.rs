@@ -41,7 +41,7 @@ fn the_places_that_it_shows_are_still_there() {
         let mut lines = description.lines();
         lines.nth(number - 1).unwrap_or_default().trim()
     };
-    // `40 |             .on(on().take(1))` and `67 |     cluster.survives(…)`, the first with the mistake.
+    // `40 |             .on(hosts.take(1))` and `67 |     cluster.survives(…)`, the first with the mistake.
     let shown: Vec<(&str, &str)> = readme
         .lines()
         .filter_map(|shown| shown.trim_start().split_once(" | "))
@@ -50,8 +50,8 @@ fn the_places_that_it_shows_are_still_there() {
     let [(mistaken, mistake), (claimed, claim)] = shown[..] else {
         panic!("two lines of {DESCRIPTION}, not {shown:?}");
     };
-    assert_eq!(line(mistaken), ".on(on())");
-    assert_eq!(mistake.trim(), ".on(on().take(1))");
+    assert_eq!(line(mistaken), ".on(hosts)");
+    assert_eq!(mistake.trim(), ".on(hosts.take(1))");
     assert_eq!(line(claimed), claim.trim());
     for number in [mistaken, claimed] {
         assert!(readme.contains(&format!(" spec/lib.rs:{number}:")));

@@ -6,11 +6,11 @@ use crate::compiled::{codes, deployed, found};
 
 fn alone() -> Cluster {
     use shop::inventory::production::{hosts, inventory, networks};
-    shop::system(
+    crate::one_host::fitted(shop::system(
         Cluster::new("shop", inventory()).network(networks::LAN),
         &[hosts::NODE_1],
         "shop.example.com",
-    )
+    ))
 }
 
 #[test]

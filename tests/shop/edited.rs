@@ -18,6 +18,7 @@ extern crate lurus as lurus_spec;
 
 mod kubernetes;
 mod offsite;
+mod one_host;
 mod recoverable;
 mod store;
 mod tutorial;

@@ -7,17 +7,17 @@ use crate::{RUSTC, TEMPLATE};
 /// Replaces the first occurrence of a text. In the replacement, `@` is that text, and `«…»` is code that the help has to offer.
 pub(crate) type Edit = (&'static str, &'static str);
 
-const WEB_HOSTS: &str = "images::WEB)\n            .on(on())";
-const EDGE_HOSTS: &str = "Nginx::new(\"edge\")\n            .on(on().take(3))";
+const WEB_HOSTS: &str = "images::WEB)\n            .on(hosts)";
+const EDGE_HOSTS: &str = "Nginx::new(\"edge\")\n            .on(hosts.take(3))";
 const TOLD_PORT: &str = r#".env("PORT", Own::port("http"))"#;
 const PORT: &str = r#".port("http", 8000)"#;
-const MEMORY: &str = r#".memory("256MiB")"#;
+const USER: &str = ".user(10001)";
 const BEFORE_WEB: &str = "let web =";
 const CLAIM: &str = "Loss::of(1).hosts()";
 const PROXY: &str = ".postgres(&pg)";
 const API: Edit = (
     "let haproxy =",
-    r#"let api = cluster.add(Service::new("api", images::WEB).on(on().take(2)).port("http", 7100)); @"#,
+    r#"let api = cluster.add(Service::new("api", images::WEB).on(hosts.take(2)).port("http", 7100)); @"#,
 );
 const LOG: Edit = (
     BEFORE_WEB,
@@ -32,14 +32,14 @@ const PASSWORD: &str = r#".env("SMTP_PASS", "hunter2")"#;
 /// The code of a finding, the mistake, and its fix.
 #[rustfmt::skip]
 const CASES: &[(&str, &[Edit], &[Edit])] = &[
-    ("L0203", &[(WEB_HOSTS, "images::WEB)")], &[(PORT, "@«.on(on().take(3))»")]),
-    ("L0204", &[(WEB_HOSTS, "images::WEB).on([hosts[0]])")], &[(".on([hosts[0]])", "«.on(on().take(2))»")]),
+    ("L0203", &[(WEB_HOSTS, "images::WEB)")], &[(PORT, "@«.on(hosts.take(3))»")]),
+    ("L0204", &[(WEB_HOSTS, "images::WEB).on([hosts[0]])")], &[(".on([hosts[0]])", "«.on(hosts.take(2))»")]),
     ("L0204", &[(EDGE_HOSTS, r#"Nginx::new("edge").on([hosts[0]])"#)], &[(CLAIM, "@«.except(&edge)»")]),
-    ("L0204", &[("on().take(2))", "on().take(1))")], &[(CLAIM, "@«.except(&prometheus)»")]),
-    ("L0204", &[LOG, ROUTE_TO_LOG, (CLAIM, "@.except(&log)")], &[(".on([hosts[0]])", "«.on(on().take(2))»")]),
+    ("L0204", &[("hosts.take(2))", "hosts.take(1))")], &[(CLAIM, "@«.except(&prometheus)»")]),
+    ("L0204", &[LOG, ROUTE_TO_LOG, (CLAIM, "@.except(&log)")], &[(".on([hosts[0]])", "«.on(hosts.take(2))»")]),
     ("L0301", &[(PORT, r#".port("http", 80)"#), (TOLD_PORT, "")], &[(r#".port("http", 80)"#, r#"«.port("http", 8000).fixed_port("http", 80)»"#)]),
     ("L0406", &[(PORT, r#"@.env("A", secret!("mail"))"#)], &[(BEFORE_WEB, r#"«cluster.secret("mail")»; @"#)]),
-    ("L0408", &[(".etcd(&etcd)", "")], &[(".database(app)", "@«.etcd(&etcd)»")]),
+    ("L0408", &[(".etcd(&etcd)", "")], &[(r#".database("app")"#, "@«.etcd(&etcd)»")]),
     (
         "L0418",
         &[API, (PORT, r#"@.env("A", api.url())"#)],
@@ -51,10 +51,10 @@ const CASES: &[(&str, &[Edit], &[Edit])] = &[
         &[(PROXY, r#"@«.balances(&api, "http", 8001)»"#), ("api.url()", r#"«haproxy.url("http", "http")»"#)],
     ),
     ("L0702", &[(".trusts(networks::LAN)", "")], &[("production::inventory())", "@«.trusts(networks::LAN)»")]),
-    ("L1213", &[(MEMORY, PASSWORD)], &[(PASSWORD, r#"«.secret("SMTP_PASS", "smtp-pass")»"#)]),
+    ("L1213", &[(USER, r#"@.env("SMTP_PASS", "hunter2")"#)], &[(PASSWORD, r#"«.secret("SMTP_PASS", "smtp-pass")»"#)]),
     (
         "L1213",
-        &[(MEMORY, PASSWORD)],
+        &[(USER, r#"@.env("SMTP_PASS", "hunter2")"#)],
         &[(BEFORE_WEB, r#"«cluster.secret("smtp-pass")»; @"#), (PASSWORD, r#"«.env("SMTP_PASS", secret!("smtp-pass"))»"#)],
     ),
     ("L1215", &[(TOLD_PORT, ".replicas(2)")], &[(PORT, r#"@«.env("PORT", Own::port("http"))»"#)]),
@@ -73,7 +73,7 @@ const CASES: &[(&str, &[Edit], &[Edit])] = &[
         &[(r#""Bearer mail-token""#, r#"«Value::from("Bearer ") + secret!("mail-token")»"#)],
     ),
     ("L1253", &[(PORT, r#"@.env("A", "${B}")"#)], &[(PORT, r#"@«.accept("L1253", "the reason")»"#)]),
-    ("L1254", &[(PORT, r#"@.env("JAVA_OPTS", "-Xmx512m")"#)], &[(MEMORY, r#"«.memory("768MiB")»"#)]),
+    ("L1254", &[(PORT, r#"@.env("JAVA_OPTS", "-Xmx512m")"#)], &[(PORT, r#"@«.memory("768MiB")»"#)]),
 ];
 
 const PRINT: &str = r#"

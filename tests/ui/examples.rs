@@ -11,9 +11,10 @@ use lurus_spec::product::BUILT_IN;
 
 use crate::{RUSTC, TEMPLATE};
 
-/// Components that pages leave to the reader.
+/// Components that pages leave to the reader, or that the template has only in production.
 const READERS_OWN: &str = r#"
     let [chat, legacy, orders] = ["chat", "legacy", "orders"].map(|name| cluster.add(Service::new(name, images::WEB)));
+    let backups = cluster.add(Backups::new("backups"));
     let grafana = cluster.add(Grafana::new("grafana"));
 "#;
 
@@ -46,6 +47,7 @@ fn the_examples_of_the_manual_compile_in_the_template() {
 fn the_call_of_every_option_compiles_in_the_template() {
     // HAProxy's option needs a NATS, which the template lacks.
     let mut code = r#"let events = cluster.add(Nats::new("events"));"#.to_owned();
+    code += READERS_OWN;
     for manual in BUILT_IN.iter().map(|built_in| built_in.manual) {
         code += &format!("let it = {};\n", manual.typed_new());
         for option in manual.all_options().filter(|option| !option.is_required()) {

@@ -8,7 +8,7 @@ use std::process::Command;
 
 use lurus_inventory::File;
 
-use crate::{RUSTC, TEMPLATE};
+use crate::RUSTC;
 use layout::Layout;
 
 const MAIN: &str = r#"
@@ -23,15 +23,20 @@ fn main() {
             report
         });
         for it in report {
-            std::println!("{}: {} {:?}", cluster.name.value, it.title, it.notes);
+            std::println!("{}: {} {:?} {:?}", cluster.name.value, it.title, it.notes, it.help);
         }
     }
 }
 "#;
 
-/// Fails at a warning of rustc or a finding. The inventory is that of `site`.
 #[track_caller]
 fn is_fine(description: &str, site: Layout) {
+    assert_eq!(findings(description, site), "");
+}
+
+/// Fails at a warning of rustc. The inventory is that of `site`.
+#[track_caller]
+fn findings(description: &str, site: Layout) -> String {
     let files = ["images", "production", "staging"].map(|name| {
         let path = format!("spec/{name}.toml");
         let text = fs::read_to_string(format!("../xtask/lurus/template/{path}")).unwrap();
@@ -47,7 +52,7 @@ fn is_fine(description: &str, site: Layout) {
     assert_eq!(String::from_utf8_lossy(&built.stderr), "");
     let output = Command::new(folder.path().join("shop")).output().unwrap();
     assert!(output.status.success(), "{output:?}");
-    assert_eq!(String::from_utf8_lossy(&output.stdout), "");
+    String::from_utf8(output.stdout).unwrap()
 }
 
 #[test]
@@ -56,8 +61,8 @@ fn one_server_needs_only_its_service_edited_and_grows_to_three() {
         one_server: true,
         postgres_only: false,
     };
-    let description = layout.apply("spec/lib.rs", TEMPLATE);
-    is_fine(&description, layout);
+    let description = layout.description();
+    is_fine(description, layout);
 
     let page = include_str!("../../docs/production.md");
     let (_, block) = page.split_once("```rust\n").unwrap();
@@ -70,12 +75,16 @@ fn one_server_needs_only_its_service_edited_and_grows_to_three() {
 }
 
 #[test]
-fn postgres_alone_fits_one_server_and_three() {
-    for one_server in [false, true] {
-        let layout = Layout {
-            one_server,
-            postgres_only: true,
-        };
-        is_fine(&layout.apply("spec/lib.rs", TEMPLATE), layout);
-    }
+fn postgres_alone_fits_three_servers_and_one_with_a_bucket() {
+    let [three, one] = [false, true].map(|one_server| Layout {
+        one_server,
+        postgres_only: true,
+    });
+    is_fine(three.description(), three);
+    let found = findings(one.description(), one);
+    assert!(
+        found.lines().count() == 1 && found.contains(".offsite("),
+        "{found}"
+    );
+    is_fine(&one.description().replace("// .offsite(", ".offsite("), one);
 }

@@ -8,6 +8,8 @@ use crate::{RUSTC, TEMPLATE};
 
 const PAGE: &str = include_str!("../../docs/rented-servers.md");
 
+const ONE_SERVER: &str = include_str!("../../xtask/lurus/template/layouts/one_server.rs");
+
 const MAIN: &str = r#"
 extern crate std;
 
@@ -25,7 +27,7 @@ fn main() {
 "#;
 
 /// The template as a module, with the inventory below this heading.
-fn template_at(provider: &str) -> String {
+fn template_at(provider: &str, template: &str) -> String {
     let section = PAGE.split_once(&format!("## {provider}\n")).unwrap().1;
     let block = section.split("```").nth(1).unwrap();
     let files = [
@@ -38,7 +40,7 @@ fn template_at(provider: &str) -> String {
         bytes: text.into(),
     });
     let inventory = lurus_inventory::compile(&files).unwrap();
-    let description = TEMPLATE.split_once("lurus::inventory!();").unwrap().1;
+    let description = template.split_once("lurus::inventory!();").unwrap().1;
     format!(
         "mod {} {{ use lurus::prelude::*; mod inventory {{ {inventory} }} {description} }}",
         provider.to_lowercase()
@@ -48,7 +50,13 @@ fn template_at(provider: &str) -> String {
 #[test]
 fn the_edge_and_its_dns_advice_have_the_public_addresses() {
     let head = TEMPLATE.split_once("use inventory").unwrap().0;
-    let source = [head, &template_at("Hetzner"), &template_at("AWS"), MAIN].concat();
+    let source = [
+        head,
+        &template_at("Hetzner", ONE_SERVER),
+        &template_at("AWS", TEMPLATE),
+        MAIN,
+    ]
+    .concat();
     let folder = tempfile::tempdir().unwrap();
     RUSTC.compile_template(folder.path(), &source, &[]);
     let output = Command::new(folder.path().join("shop")).output().unwrap();

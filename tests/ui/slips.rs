@@ -6,7 +6,7 @@ use crate::advice::{Edit, edited};
 use crate::{RUSTC, TEMPLATE};
 
 const PLACE: &str = "// Monitoring and alerts.";
-const WORKER: &str = r#"Service::new("worker", images::WEB).on(on())"#;
+const WORKER: &str = r#"Service::new("worker", images::WEB).on(hosts)"#;
 const NEVER_ADDED: &str = "inside `cluster.add(…)`";
 
 /// A line with a slip, a part of its message, and the fix. `WORKER` stands for a service.
@@ -33,7 +33,7 @@ const SLIPS: &[(&str, &str, Edit)] = &[
     (r#"cluster.add(WORKER.env("A", std::env::var("A").unwrap()));"#, "write the value here", (r#"std::env::var("A").unwrap()"#, r#""a""#)),
     ("WORKER;", NEVER_ADDED, ("WORKER", "cluster.add(@)")),
     ("let worker = WORKER;", NEVER_ADDED, ("WORKER", "cluster.add(@)")),
-    ("if is_alone { let worker = WORKER; }", NEVER_ADDED, ("WORKER", "cluster.add(@)")),
+    ("if hosts.len() == 1 { let worker = WORKER; }", NEVER_ADDED, ("WORKER", "cluster.add(@)")),
     ("let base = || WORKER; let worker = base();", NEVER_ADDED, ("base()", "cluster.add(@)")),
     (r#"cluster.operators("10.9.0.0/16");"#, "`cluster = `", ("cluster", "cluster = @")),
     (r#"let w = cluster.add(WORKER); w.env("A", "b");"#, "move `.env(…)` into", (r#"); w.env("A", "b")"#, r#".env("A", "b"))"#)),
@@ -48,7 +48,7 @@ const SLIPS: &[(&str, &str, Edit)] = &[
 /// Lines that only resemble a slip.
 const SOUND: &[&str] = &[
     r#"let base = || WORKER.memory("1GiB"); cluster.add(base().memory("2GiB"));"#,
-    "let worker = WORKER; if is_alone { cluster.add(worker); }",
+    "let worker = WORKER; if hosts.len() == 1 { cluster.add(worker); }",
     "let worker = WORKER; let all = vec![worker; 2]; for one in all { cluster.add(one); }",
     "let _later = WORKER;",
     r#"cluster.accept("L0511", "slow"); cluster.secret("token");"#,

@@ -17,8 +17,11 @@ const SETUP: &str = "wget -q -O /dev/null http://127.0.0.1:$PORT/ || exit; \
 
 pub(super) fn cluster() -> Cluster {
     let hosts = &ALL[..variable("HOSTS").unwrap_or(ALL.len())];
-    let shop = Cluster::new("shop", inventory()).network(LAN).trusts(LAN);
+    let shop = Cluster::new("shop", inventory()).trusts(LAN);
     let mut shop = shop::system(shop, hosts, DOMAIN).without_target("local");
+    if hosts.len() == 1 {
+        shop = crate::one_host::fitted(shop);
+    }
     shop.secret("mail-token");
     edit(&mut shop, |web: Service| {
         web.env("MAIL_TOKEN", secret!("mail-token"))
@@ -39,8 +42,6 @@ pub(super) fn cluster() -> Cluster {
         Nginx::new("edge")
             .on(hosts.iter().copied())
             .acme(Certificate::new("web").covers(DOMAIN))
-            .compress()
-            .buffer_on_disk()
             .serves(site.deny(format!("/admin{round}")))
     });
     edit(&mut shop, |alerts: Alertmanager| {
