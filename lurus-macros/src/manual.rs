@@ -77,7 +77,7 @@ struct Function {
 }
 
 /// The results of the functions that the manual lists: the type itself, and what a reference gives to other components.
-const LISTED: [&str; 4] = ["Self", "Value", "EndpointRef", "SqlEndpoint"];
+const LISTED: [&str; 5] = ["Self", "Value", "EndpointRef", "ServiceRef", "SqlEndpoint"];
 
 /// `#[deprecated]` or `#[doc(hidden)]`.
 fn hides(attribute: &Attribute) -> bool {

@@ -5,6 +5,7 @@ pub use std::string::{String, ToString};
 pub use std::vec;
 pub use std::vec::Vec;
 
+pub use crate::args;
 pub use crate::component::observe::Severity;
 pub use crate::component::{Cluster, Own, Value};
 pub use crate::literal::{

@@ -8,6 +8,7 @@ use std::fmt;
 
 /// A language of the runbook.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[lurus_macros::manual]
 pub enum Language {
     /// English.
     English,

@@ -1,6 +1,7 @@
 //! What the compiler writes and refuses, read back without running it.
 
 mod alerts;
+mod arguments;
 mod callers;
 mod commands;
 mod connect;

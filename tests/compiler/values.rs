@@ -152,6 +152,26 @@ fn only_an_optional_host_lets_the_store_fail() {
             .env("A", cache.host().optional())
             .env("B", cache.port())
     }));
+    assert!(survives(|(_, cache)| {
+        let optional = cache.url().optional();
+        web().env("A", optional.host()).env("B", optional.port())
+    }));
+}
+
+#[test]
+fn metrics_may_be_on_any_port() {
+    let with = |port| {
+        let mut cluster = empty();
+        let web = web().port("http", 8000).port("admin", 8100);
+        cluster.add(web.metrics_at(port, "/stats"));
+        cluster.add(Prometheus::new("prometheus").on([NODE_1]));
+        cluster
+    };
+    let compiled = compiled(&with("admin"));
+    let files = compiled.tree.iter();
+    let mut files = files.filter(|(path, _)| path.as_str().contains("/config/prometheus-1/"));
+    assert!(files.any(|(_, file)| file.text.contains("10.0.1.12:8100")));
+    assert!(codes(&found(&with("amdin"))).contains("L1214"));
 }
 
 #[test]

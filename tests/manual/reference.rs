@@ -1,5 +1,6 @@
 //! The pages in `docs/reference/` are generated from the code and committed, so that they can be read before the first build.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
@@ -39,6 +40,39 @@ fn the_options_are_fresh() {
         links.join(" · ")
     );
     assert_fresh("options.md", "the doc comments of the options", &body);
+}
+
+#[test]
+fn each_name_of_the_prelude_has_an_entry() {
+    let options = printed_by(&["options", "--format", "markdown"]);
+    let is_in_name = |c: char| c.is_ascii_alphanumeric() || c == '_';
+    // An entry is the heading of a table, the constructor of a component, or a row.
+    let entries = options.lines().filter_map(|line| {
+        let entry = ["### ", "`", "| `"]
+            .into_iter()
+            .find_map(|start| line.strip_prefix(start))?;
+        let end = entry.find(|c| !is_in_name(c))?;
+        let is_variable = entry[end..].starts_with(['.', '(']);
+        (!is_variable).then(|| &entry[..end])
+    });
+    let entries = BTreeSet::from_iter(entries);
+
+    let prelude = fs::read_to_string("../lurus-spec/src/prelude.rs").unwrap();
+    let imports = prelude.split("pub use ").skip(1);
+    let names = imports
+        .filter(|import| !import.starts_with("std::"))
+        .flat_map(|import| import.rsplit("::").next().unwrap().split(','))
+        .filter_map(|item| item.split(|c| !is_in_name(c)).find(|word| !word.is_empty()));
+    let (listed, missing): (Vec<_>, Vec<_>) = names.partition(|name| entries.contains(name));
+    assert!(
+        missing.is_empty(),
+        "the reference lacks {missing:?}: see xtask/src/commands/options/prelude.rs"
+    );
+    for name in ["Own", "Value", "Accept", "args", "secret"] {
+        assert!(listed.contains(&name), "{name} was not read");
+    }
+    assert!(options.contains("\n| `Service::named("));
+    assert!(printed_by(&["options", "own"]).contains("Own::Name"));
 }
 
 #[test]

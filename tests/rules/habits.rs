@@ -144,6 +144,46 @@ fn rules_read_variables_files_and_commands_alike() {
 }
 
 #[test]
+fn every_command_takes_values_but_no_secret() {
+    let commands = |value: Value| {
+        let words = || args!["run", &value];
+        let services = [
+            web().command(words()),
+            web().entrypoint(words()),
+            web().setup(words()),
+            web().migrate(words()),
+            web().migrate(["up"]).migrate_entrypoint(words()),
+            web().probe_with(ProbeTool::command(words())),
+        ];
+        services.map(|web| with(web.port("http", 8000).env("PG_DSN", db().dsn("app"))))
+    };
+    let address = "--listen=" + Own::Bind + ":" + Own::port("http");
+    commands(address).into_iter().for_each(is_fine);
+    for (value, expected) in [
+        (db().dsn("app"), "Error L1285"),
+        (Own::port("admin").into(), "Error L1214"),
+        (Value::from("text").host(), "Error L0102"),
+    ] {
+        for cluster in commands(value) {
+            finds(cluster, expected, "");
+        }
+    }
+
+    let mut cluster = empty();
+    let cache = cluster.add(Redis::new("cache").on([NODE_1]));
+    cluster.add(web().command(args!["serve", cache.url()]));
+    finds(cluster, "Error L1285", "the URL of `cache`");
+}
+
+#[test]
+fn only_what_starts_an_instance_tells_it_its_port() {
+    let two = || web().replicas(2).port("http", 8000);
+    let words = || args!["run", Own::port("http")];
+    is_fine(with(two().command(words())));
+    finds(with(two().setup(words())), "Error L1215", "`http`");
+}
+
+#[test]
 fn options_of_other_components_are_read_too() {
     let set = |name: &str, value: &str| cluster_of(pg().parameter(name, value), web());
     finds(

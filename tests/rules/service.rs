@@ -234,3 +234,12 @@ pub(crate) fn l0419() -> Cluster {
     );
     cluster
 }
+
+/// A key as an argument.
+pub(crate) fn l1285() -> Cluster {
+    let mut cluster = super::site::empty();
+    let password = cluster.key("owner-password", Key::any());
+    let web = Service::new("web", ImageRef::new("app")).on(super::site::NODES);
+    cluster.add(web.setup(args!["create-owner", "--password", &password]));
+    cluster
+}

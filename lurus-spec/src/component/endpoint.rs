@@ -283,7 +283,7 @@ impl EndpointRef {
     }
 
     /// The addresses of an endpoint that the component can work without:
-    /// `.env("REDIS_ADDRS", redis.addresses().optional())`. See [`Value::optional`].
+    /// `.env("REDIS_ADDRS", redis.addresses().optional())`. For its parts, write `.optional().host()` and `.optional().port()`.
     #[must_use]
     pub fn optional(self) -> Value {
         Value::from(self).optional()

@@ -1,4 +1,4 @@
-//! Values of environment variables that refer to other components.
+//! Values of variables, files and arguments that refer to other components.
 //!
 //! In: text and references to endpoints, as an author wrote them. Out: the text for one consumer on one target. This
 //! module knows no product: each product defines its own connection strings.
@@ -129,6 +129,7 @@ pub enum Part {
 /// assert_eq!(port.to_string(), "{own port http}");
 /// ```
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[lurus_macros::manual]
 pub enum Own {
     /// Its name: `gateway-3`.
     Name,
@@ -138,10 +139,11 @@ pub enum Own {
     Address,
     /// The address to listen on.
     Bind,
-    /// The number of its port with this name.
+    /// The number of its port with this name. Write it as `Own::port("http")`.
     Port(PortName),
     /// One text for the first instance and another text for all others, for programs whose configuration makes one
-    /// instance special. No other instance takes over while the first one is down.
+    /// instance special. No other instance takes over while the first one is down. Write it as
+    /// `Own::first_else("leader", "follower")`.
     FirstElse(String, String),
 }
 
@@ -179,7 +181,10 @@ impl Value {
             is_default: false,
         }
     }
+}
 
+#[lurus_macros::manual]
+impl Value {
     /// Marks the value as optional: its reader keeps working when the endpoint in it is down. Use it as in
     /// `.env("REDIS_URL", redis.url().optional())` for an application that is slower without its cache, but still
     /// serves. Its requests there need a timeout, because a host that has gone silent causes no error.
@@ -206,6 +211,43 @@ impl Value {
     pub fn without_ca_file(mut self) -> Self {
         self.omits_ca_file = true;
         self
+    }
+
+    /// The host name or IP address of the endpoint in this value. It is optional if the value is: `api.http().optional().host()`.
+    #[track_caller]
+    #[must_use]
+    pub fn host(&self) -> Self {
+        self.of_endpoint("host", Part::Host)
+    }
+
+    /// The port at that host.
+    #[track_caller]
+    #[must_use]
+    pub fn port(&self) -> Self {
+        self.of_endpoint("port", Part::Port)
+    }
+}
+
+impl Value {
+    #[track_caller]
+    fn of_endpoint(&self, option: &'static str, part: fn(EndpointRef) -> Part) -> Self {
+        let endpoints = BTreeSet::from_iter(self.endpoints());
+        let only = endpoints.first().filter(|_| endpoints.len() == 1);
+        let refused = Refused {
+            option,
+            text: String::new(),
+            why: format!(
+                "the value has to refer to one endpoint; write it as in `api.http().{option}()`"
+            ),
+            origin: Origin::caller(),
+        };
+        let value = Self {
+            optional: self.optional,
+            ..Self::new(only.map(|&endpoint| part(endpoint.clone())))
+        };
+        value
+            .refusing(self.refused.clone())
+            .refusing(only.is_none().then_some(refused))
     }
 
     /// Adds texts that the author wrote and that a type rejected.

@@ -7,6 +7,7 @@ use std::fmt;
 /// The states are steps: members and clients of two neighbouring states work together, so a running cluster takes one step at a time,
 /// up or down. `cargo xtask rollout` takes all steps between what runs and what is described.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+#[lurus_macros::manual]
 pub enum Encryption {
     /// All traffic is plaintext.
     #[default]

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use hmac_sha256::Hash;
 
-use super::{ConfigDir, ConfigFile, Workload};
+use super::{ConfigDir, ConfigFile, Text, Workload};
 use crate::literal::{AbsPath, Size};
 
 /// As in capabilities(7).
@@ -21,11 +21,11 @@ pub struct Container {
     /// Whether the author chose the image, so that its user and its volumes are known only after the pull.
     pub(crate) has_unknown_image: bool,
     /// Replaces the image's entrypoint, unless it is empty.
-    pub(crate) entrypoint: Vec<String>,
+    pub(crate) entrypoint: Vec<Text>,
     /// The same for the migration.
-    pub(crate) migration_entrypoint: Vec<String>,
+    pub(crate) migration_entrypoint: Vec<Text>,
     /// The command that has to succeed in a new container before users reach it; empty if there is none.
-    pub(crate) setup: Vec<String>,
+    pub(crate) setup: Vec<Text>,
     /// Whether the image's entrypoint has to be PID 1.
     pub(crate) has_own_init: bool,
     /// Linux capabilities, without `CAP_`.
@@ -112,7 +112,7 @@ impl Container {
     }
 
     /// The command that sets up each new member; empty if there is none.
-    pub fn setup(&self) -> &[String] {
+    pub fn setup(&self) -> &[Text] {
         &self.setup
     }
 

@@ -9,7 +9,7 @@ use crate::literal::{Duration, Name};
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Migration {
     /// The command, in place of the workload's own.
-    pub command: Vec<String>,
+    pub command: Vec<Text>,
     /// The time after which it is killed, and counts as failed.
     pub timeout: Duration,
 }

@@ -178,6 +178,24 @@ pub struct Workload {
 }
 
 impl Workload {
+    /// The words of its command, its entrypoints, its health check, its migration and its setup.
+    pub(crate) fn arguments(&self) -> impl Iterator<Item = &Text> {
+        let container = &self.container;
+        let health = self.health.iter().map(|health| &health.command);
+        let migration = self.migration.iter().map(|migration| &migration.command);
+        let commands = [
+            &self.command,
+            &container.entrypoint,
+            &container.migration_entrypoint,
+            &container.setup,
+        ];
+        commands
+            .into_iter()
+            .chain(health)
+            .chain(migration)
+            .flatten()
+    }
+
     /// A read-only service without members.
     pub(crate) fn new(name: &Name, component: &Name, image: Image, resources: Resources) -> Self {
         Self {

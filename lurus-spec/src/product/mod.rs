@@ -159,7 +159,11 @@ pub const BUILT_IN: &[BuiltIn] = &[
     BuiltIn::of::<service::Service>(
         service::RULES,
         "256MiB",
-        &[service::ServiceRef::MANUAL, EndpointRef::MANUAL],
+        &[
+            service::ServiceRef::MANUAL,
+            service::Service::MANUAL,
+            EndpointRef::MANUAL,
+        ],
     ),
     BuiltIn::of::<postgres::Streaming>(&[], "2GiB", SQL),
     BuiltIn::of::<vip::Vip>(vip::RULES, NO_CONTAINER, &[]),

@@ -1,7 +1,7 @@
 //! What all targets share about migrations: each has a script, which a rollout calls and which people can call themselves.
 
 use crate::file_tree::digest;
-use crate::plan::{Container, Plan, Workload};
+use crate::plan::{Container, Plan, Text, Workload};
 use crate::targets::BookStep;
 
 /// The word in the label that members carry for their migration, and in the names of what runs it.
@@ -9,13 +9,16 @@ pub(super) const MIGRATION: &str = "migration";
 
 /// A digest of the command of a workload's migration. Its members carry it, so that another command is a new release.
 pub(super) fn command_digest(workload: &Workload, container: &Container) -> Option<String> {
-    let command = [
-        &container.migration_entrypoint[..],
-        &workload.migration.as_ref()?.command,
-    ]
-    .concat()
-    .join("\0");
-    Some(digest(command.as_bytes())[..16].to_owned())
+    let command = &workload.migration.as_ref()?.command;
+    Some(words_digest(
+        container.migration_entrypoint.iter().chain(command),
+    ))
+}
+
+/// A digest of a command that is the same for all members.
+pub(super) fn words_digest<'w>(words: impl IntoIterator<Item = &'w Text>) -> String {
+    let words = Vec::from_iter(words.into_iter().map(Text::tokens));
+    digest(words.join("\0").as_bytes())[..16].to_owned()
 }
 
 /// The name of the script, in the folder of a target or of a host.

@@ -1,11 +1,14 @@
 //! `options`: prints the manual of the built-in components, and of the components that the description adds.
 
+mod prelude;
+
 use clap::{Args, ValueEnum};
 use lurus_spec::component::Cluster;
-use lurus_spec::model::{CallDoc, Key, Loss, Manual, OptionDoc, Recovery, ValueDoc};
+use lurus_spec::model::{CallDoc, Encryption, Key, Loss, Manual, OptionDoc, Recovery, ValueDoc};
 use lurus_spec::product::{BUILT_IN, BuiltIn};
 use lurus_spec::report::nearest;
 use lurus_spec::targets::TARGETS;
+use lurus_spec::words::Language;
 
 use crate::changes::cost;
 use crate::repo::workspace::Workspace;
@@ -19,9 +22,10 @@ Examples:
   cargo xtask options                                 list the components
   cargo xtask options redis-cluster                   show the options of one component
   cargo xtask options cluster                         show the options of the cluster itself
+  cargo xtask options values                          show what variables, files and commands can hold
   cargo xtask options --format markdown > OPTIONS.md  write all options to a document")]
 pub(crate) struct Arguments {
-    /// The kind of component, or `cluster`
+    /// The kind of component, `cluster` or `values`
     component: Option<String>,
     /// The format of the manual
     #[arg(long, value_enum, default_value_t = Format::Text)]
@@ -36,29 +40,65 @@ enum Format {
     Markdown,
 }
 
-/// The word for the cluster itself, in place of a component.
-const CLUSTER: &str = "cluster";
-/// What the word shows.
-const OF_CLUSTER: &str = "The cluster itself, the failures that it has to survive, and its recovery objectives (RPO and RTO).";
-/// What precedes the methods of a reference.
-const OF_REFERENCE: &str = "`cluster.add(…)` returns a reference with the following methods. Pass their results to other components, as in `.env(\"NAME\", value)`. `+` joins values and text, `.optional()` marks a value whose endpoint may be down, and `secret!(\"name\")` is a secret of the cluster.";
-const VALUES_OF_CLUSTER: [&ValueDoc; 4] = [
-    &Cluster::MANUAL,
-    &Key::MANUAL,
-    &Loss::MANUAL,
-    &Recovery::MANUAL,
+/// A part of the manual that is about no component.
+struct Topic {
+    /// The word for it, in place of a kind of component.
+    word: &'static str,
+    doc: &'static str,
+    tables: &'static [&'static ValueDoc],
+}
+
+const TOPICS: [Topic; 2] = [
+    Topic {
+        word: "cluster",
+        doc: "The cluster itself, the failures that it has to survive, and its recovery objectives (RPO and RTO).",
+        tables: &[
+            &Cluster::MANUAL,
+            &Key::MANUAL,
+            &Loss::MANUAL,
+            &Recovery::MANUAL,
+            &Encryption::MANUAL,
+            &Language::MANUAL,
+        ],
+    },
+    Topic {
+        word: "values",
+        doc: prelude::ABOUT,
+        tables: &prelude::TABLES,
+    },
 ];
+
+impl Topic {
+    /// Whether a word asks for it: its own, or the name of one of its types.
+    fn answers(&self, word: &str) -> bool {
+        let mut types = self.tables.iter().map(|table| table.name);
+        self.word == word || types.any(|name| name.eq_ignore_ascii_case(word))
+    }
+
+    fn page(&self) -> String {
+        let (word, doc) = (self.word, wrap(self.doc, "  ", WIDTH));
+        format!("{HEADING}{word}{HEADING:#}\n{doc}") + &values(self.tables.iter().copied())
+    }
+
+    fn chapter(&self) -> String {
+        let Self { word, doc, .. } = self;
+        format!("## {word}\n\n{doc}\n") + &tables(word, self.tables.iter().copied())
+    }
+}
+
+/// What precedes the methods of a reference.
+const OF_REFERENCE: &str = "`cluster.add(…)` returns a reference with the following methods. Pass their results to other components, as in `.env(\"NAME\", value)`. `+` joins values and text, `.optional()` marks a value whose endpoint may be down, and `secret!(\"name\")` is a secret of the cluster. `cargo xtask options values` has more.";
 
 pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdict, Failure> {
     let manuals = manuals(workspace);
     let kind = arguments.component.as_deref();
-    if kind == Some(CLUSTER) {
+    let topic = kind
+        .filter(|kind| find(&manuals, kind).is_err())
+        .and_then(|word| TOPICS.iter().find(|topic| topic.answers(word)));
+    if let Some(topic) = topic {
         print(&match arguments.format {
-            Format::Text => {
-                let doc = wrap(OF_CLUSTER, "  ", WIDTH);
-                format!("{HEADING}{CLUSTER}{HEADING:#}\n{doc}") + &values(VALUES_OF_CLUSTER)
-            }
-            Format::Markdown => chapter_of_cluster(),
+            Format::Text => topic.page(),
+            Format::Markdown => topic.chapter(),
         })?;
         return Ok(Verdict::Fine);
     }
@@ -68,8 +108,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         (Format::Text, Some(manual)) => page(manual),
         (Format::Markdown, None) => {
             let chapters = manuals.iter().map(chapter);
-            let chapters: Vec<String> =
-                [chapter_of_cluster()].into_iter().chain(chapters).collect();
+            let chapters: Vec<String> = TOPICS.iter().map(Topic::chapter).chain(chapters).collect();
             chapters.join("\n")
         }
         (Format::Markdown, Some(manual)) => chapter(manual),
@@ -94,7 +133,7 @@ fn manuals(workspace: &Workspace) -> Vec<Manual> {
 
 fn find<'a>(manuals: &'a [Manual], kind: &str) -> Result<&'a Manual, Failure> {
     let known = manuals.iter().map(|manual| manual.kind);
-    let known: Vec<&str> = [CLUSTER].into_iter().chain(known).collect();
+    let known: Vec<&str> = TOPICS.iter().map(|topic| topic.word).chain(known).collect();
     let mut manuals = manuals.iter();
     manuals.find(|manual| manual.kind == kind).ok_or_else(|| {
         let near = nearest(kind, known.iter().copied());
@@ -109,7 +148,8 @@ fn find<'a>(manuals: &'a [Manual], kind: &str) -> Result<&'a Manual, Failure> {
 fn list(manuals: &[Manual]) -> String {
     let mut out = String::new();
     let manuals = manuals.iter().map(|manual| (manual.kind, manual.doc));
-    for (kind, doc) in [(CLUSTER, OF_CLUSTER)].into_iter().chain(manuals) {
+    let topics = TOPICS.iter().map(|topic| (topic.word, topic.doc));
+    for (kind, doc) in topics.chain(manuals) {
         let doc = wrap(doc, "  ", WIDTH);
         out += &format!("{HEADING}{kind}{HEADING:#}\n{doc}");
     }
@@ -190,15 +230,11 @@ fn chapter(manual: &Manual) -> String {
     out + &tables(manual.kind, manual.values()) + &tables(manual.kind, reference(manual))
 }
 
-fn chapter_of_cluster() -> String {
-    format!("## {CLUSTER}\n\n{OF_CLUSTER}\n") + &tables(CLUSTER, VALUES_OF_CLUSTER)
-}
-
 /// How the values of types are made, for a document.
 fn tables<'v>(kind: &str, values: impl IntoIterator<Item = &'v ValueDoc>) -> String {
     let mut out = String::new();
     for value in values {
-        if !value.name.eq_ignore_ascii_case(kind) {
+        if value.name != Cluster::MANUAL.name {
             out += &format!("\n### {} of {kind}\n", value.name);
         }
         out += "\n| call | |\n|---|---|\n";
@@ -218,7 +254,7 @@ fn heading(option: &OptionDoc) -> String {
 }
 
 /// An example for each type that authors write as a text. In `spec/` they do not need its name.
-const EXAMPLES: [(&str, &str); 16] = [
+const EXAMPLES: [(&str, &str); 17] = [
     ("Address", "ops@example.com"),
     ("Cidr", "10.9.0.0/16"),
     ("ClickHouseDatabase", "analytics"),
@@ -230,6 +266,7 @@ const EXAMPLES: [(&str, &str); 16] = [
     ("ExtensionName", "pgcrypto"),
     ("Region", "eu-central-1"),
     ("RoutePath", "/v1/"),
+    ("RoutePattern", "^/rooms/[^/]+/send$"),
     ("Size", "1GiB"),
     ("StoreUrl", "https://s3.example.com"),
     ("Subject", "orders.>"),

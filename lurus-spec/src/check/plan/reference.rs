@@ -143,8 +143,7 @@ fn symbols(plan: &Plan, report: &mut Report) {
         members: OnceCell::new(),
     };
     for workload in &plan.workloads {
-        let health = workload.health.iter().flat_map(|health| &health.command);
-        let words = workload.command.iter().chain(health);
+        let words = workload.arguments();
         let mut open: BTreeSet<Symbol> = words.flat_map(Text::holes).cloned().collect();
         for file in workload.all_config().flat_map(|dir| &dir.files) {
             open.extend(file.body.holes());

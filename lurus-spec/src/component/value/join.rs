@@ -5,9 +5,9 @@ use std::ops::Add;
 use crate::component::{EndpointRef, Own, Part, Value};
 use crate::literal::{AbsPath, Cidr, Domain, DomainName, Ip, Port, SecretName, Url};
 
-/// What a variable can be set to: text, a whole number, a `bool`, a secret, or a value of another component.
+/// What a variable, a file or an argument can be: text, a whole number, a `bool`, a secret, or a value of another component.
 #[diagnostic::on_unimplemented(
-    message = "`{Self}` cannot be the value of a variable",
+    message = "`{Self}` cannot be the value of a variable, a file or an argument",
     label = "neither text, nor a secret, nor a value of a component",
     note = "write a fraction, a size or a duration as the text that the program expects: \"0.5\"",
     note = "after `cluster.secret(\"mail-token\")`, refer to the secret as `secret!(\"mail-token\")`",
@@ -54,6 +54,14 @@ impl<T: IntoValue> Add<T> for &Value {
     }
 }
 
+impl<T: IntoValue> Add<T> for Own {
+    type Output = Value;
+
+    fn add(self, other: T) -> Value {
+        Value::from(self) + other
+    }
+}
+
 // Not for `String`: a second `Add` of `String` breaks `string + &other_string` in every crate that links this one.
 macro_rules! after_text {
     ($($right:ty),*) => {$(
@@ -66,7 +74,7 @@ macro_rules! after_text {
         }
     )*};
 }
-after_text!(Value, &Value, EndpointRef, Own);
+after_text!(Value, &Value, EndpointRef, &EndpointRef, Own, &Own);
 
 macro_rules! as_text {
     ($($plain:ty),*) => {$(
@@ -80,15 +88,29 @@ macro_rules! as_text {
 as_text!(bool, i32, i64, u8, u16, u32, u64, usize, &String);
 as_text!(AbsPath, Cidr, Domain, DomainName, Ip, Port, Url);
 
-/// `&key` can be used any number of times.
-impl From<&Value> for Value {
-    fn from(value: &Value) -> Self {
-        value.clone()
-    }
+// `&key` can be used any number of times.
+macro_rules! by_reference {
+    ($($owned:ty),*) => {$(
+        impl From<&$owned> for Value {
+            fn from(owned: &$owned) -> Self {
+                Self::from(Clone::clone(owned))
+            }
+        }
+    )*};
 }
+by_reference!(Value, EndpointRef, Own, SecretName);
+by_reference!(&str, AbsPath, Cidr, Domain, DomainName, Ip, Port, Url);
 
-impl From<&SecretName> for Value {
-    fn from(secret: &SecretName) -> Self {
-        secret.clone().into()
-    }
+/// The arguments of a command that mixes text and values, which an array cannot.
+///
+/// ```
+/// use lurus_spec::prelude::*;
+///
+/// Service::new("web", ImageRef::new("web")).command(args!["serve", "--listen", Own::Bind + ":" + Own::port("http")]);
+/// ```
+#[macro_export]
+macro_rules! args {
+    ($($word:expr),+ $(,)?) => {
+        [$($crate::component::IntoValue::into_value($word)),+]
+    };
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use crate::component::{Check, Own, Part, Rule, Value, View, name_of};
 use crate::literal::EnvName;
 use crate::model::{Setting, Settings as _};
-use crate::plan::PortName;
+use crate::plan::{PortName, Text};
 use crate::product::service::literal_address::LITERAL_ADDRESS;
 use crate::product::service::public::PUBLIC;
 use crate::product::service::volume::VOLUMES;
@@ -30,6 +30,7 @@ pub(crate) const RULES: &[Rule] = &[
     super::migration::MIGRATION,
     super::shell_syntax::SHELL_SYNTAX,
     super::stop_signal::STOP_SIGNAL,
+    super::command::SECRET_ARGUMENT,
     super::heap::HEAP,
     super::container_check::SETTINGS,
     super::container_check::HOST_ACCESS,
@@ -68,9 +69,9 @@ const PORTS: Rule = Rule {
     code: "L1214",
     ensures: "Ensure the ports of a service have different names, and its probes, metrics and variables refer to one of them.",
     explain: r#"A probe connects to the first port of the service, or to the one that `.at("admin")` names. Metrics are served on the first
-port. If the port does not exist, nothing is checked, and an instance that hangs keeps receiving requests. Of two ports with one name,
+port, or on the one that `.metrics_at("admin", "/metrics")` names. If the port does not exist, nothing is checked, and an instance that hangs keeps receiving requests. Of two ports with one name,
 others find only the first.
-`Own::port("http")` in a variable gives an instance its own port number, so that port has to exist too.
+`Own::port("http")` in a variable, a file or a command gives an instance its own port number, so that port has to exist too.
 
 `.probe_with(ProbeTool::Wget)` and `ProbeTool::Curl` run the check of `.readiness(Check::http(…))` from inside the instance.
 Without an HTTP readiness check they have nothing to run: write `ProbeTool::command([…])`, or leave `.probe_with` out."#,
@@ -266,7 +267,7 @@ fn ports(view: &View<'_>, report: &mut Report) {
             missing("the liveness check", check.value.port, &check.origin);
         }
         if let Some(metrics) = &service.metrics {
-            missing("the metrics endpoint", None, &metrics.origin);
+            missing("the metrics endpoint", metrics.value.port, &metrics.origin);
         }
         for Setting { value, origin } in &service.fixed_ports {
             missing("`.fixed_port`", Some(value.name), origin);
@@ -285,6 +286,11 @@ fn ports(view: &View<'_>, report: &mut Report) {
                 missing("a file", Some(port), origin);
             }
         }
+        for (option, words, origin) in service.commands() {
+            for port in words.iter().flat_map(own_ports) {
+                missing(&format!("`.{option}`"), Some(port), origin);
+            }
+        }
         if let Some(tool) = &service.probe_with {
             let ready = service.readiness.as_ref();
             let ready = ready.and_then(|set| set.value.probe(Some("http")));
@@ -292,7 +298,7 @@ fn ports(view: &View<'_>, report: &mut Report) {
             let timeout = service.probe_timeout_or_default().value;
             if tool
                 .value
-                .health(ready.as_ref(), timeout, anywhere)
+                .health(ready.as_ref(), timeout, anywhere, |_| Text::default())
                 .is_none()
             {
                 report.push(
@@ -382,9 +388,8 @@ fn apart(view: &View<'_>, report: &mut Report) {
             continue;
         };
         let untold = service.ports.iter().filter(|set| {
-            let mut values = service.placed_values().map(|(value, _)| value);
-            service.fixed(set.value.name).is_none()
-                && !values.any(|value| own_ports(value).any(|told| told == set.value.name))
+            let mut told = service.startup_values().flat_map(own_ports);
+            service.fixed(set.value.name).is_none() && !told.any(|told| told == set.value.name)
         });
         for Setting { value, origin } in untold {
             let (port, number) = (value.name, value.port);

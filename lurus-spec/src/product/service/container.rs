@@ -3,11 +3,12 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use crate::component::did_you_mean;
+use crate::component::{Value, did_you_mean};
 use crate::literal::{AbsPath, Input, Refusal, Size};
 use crate::model::Setting;
-use crate::plan::{CAPABILITIES, Container, HostMount, checked, has_token_characters};
-use crate::product::service::{Arguments, Service, WordList};
+use crate::plan::{CAPABILITIES, Container, HostMount, Text, checked};
+use crate::product::service::Service;
+use crate::product::service::command::resolved;
 use crate::report::Origin;
 
 /// What root needs to prepare files, become another user and signal that user's processes.
@@ -39,26 +40,6 @@ impl fmt::Display for HostMount {
 }
 
 impl Service {
-    /// Replaces the image's entrypoint, and with it the image's command.
-    ///
-    /// Default: the image's own. A change recreates the container.
-    #[track_caller]
-    #[must_use = "a setter returns the component that it changed"]
-    pub fn entrypoint<T: Into<String>>(mut self, words: impl Arguments<T>) -> Self {
-        self.entrypoint = self.program("entrypoint", words);
-        self
-    }
-
-    /// Gives the migration another entrypoint than the instances.
-    ///
-    /// Default: that of the instances. A change recreates the container.
-    #[track_caller]
-    #[must_use = "a setter returns the component that it changed"]
-    pub fn migrate_entrypoint<T: Into<String>>(mut self, words: impl Arguments<T>) -> Self {
-        self.migrate_entrypoint = self.program("migrate_entrypoint", words);
-        self
-    }
-
     /// Runs the image's entrypoint as PID 1.
     ///
     /// Default: the platform's init is PID 1. A change recreates the container.
@@ -171,33 +152,6 @@ impl Service {
     }
 
     #[track_caller]
-    fn program<T: Into<String>>(
-        &mut self,
-        option: &'static str,
-        words: impl Arguments<T>,
-    ) -> Option<Setting<WordList>> {
-        let origin = Origin::caller();
-        let words: Vec<String> = words.arguments().map(Into::into).collect();
-        let is_unfit =
-            |word: &String| word.contains(char::is_control) || has_token_characters(word);
-        let words = if words.first().is_none_or(String::is_empty) {
-            refused(
-                "",
-                "it names no program; to bypass the image's entrypoint, write the first word of the command here",
-            )
-        } else if words.iter().any(is_unfit) {
-            refused(
-                &words[0],
-                "a word has several lines or control characters; put a script into a `.file(…)`",
-            )
-        } else {
-            Input::Valid(WordList(words))
-        };
-        let words = self.meta.accept(option, words, &origin)?;
-        Some(Setting::new(words, origin))
-    }
-
-    #[track_caller]
     fn host_mount(
         &mut self,
         option: &'static str,
@@ -249,13 +203,8 @@ impl Service {
         user.map(|set| set.value)
     }
 
-    /// Everything but its files, which depend on the target.
-    pub(super) fn container(&self) -> Container {
-        let words = |set: &Setting<WordList>| set.value.0.clone();
-        let of_migration = self
-            .migrate_entrypoint
-            .as_ref()
-            .or(self.entrypoint.as_ref());
+    /// Everything but its files.
+    pub(super) fn container(&self, mut resolve: impl FnMut(&Value) -> Text) -> Container {
         let setup = self.setup.as_ref().filter(|_| self.schedule.is_none());
         let named = self.capabilities.iter().map(|set| set.value);
         let implied = self.drops_to_user.iter().flat_map(|_| TO_DROP_PRIVILEGES);
@@ -264,9 +213,9 @@ impl Service {
         let anonymous = self.anonymous_volumes.iter();
         Container {
             has_unknown_image: true,
-            entrypoint: self.entrypoint.as_ref().map(words).unwrap_or_default(),
-            migration_entrypoint: of_migration.map(words).unwrap_or_default(),
-            setup: setup.map(words).unwrap_or_default(),
+            entrypoint: resolved(self.entrypoint.as_ref(), &mut resolve),
+            migration_entrypoint: resolved(self.entrypoint_of_migration(), &mut resolve),
+            setup: resolved(setup, &mut resolve),
             has_own_init: self.own_init_or_default().value,
             capabilities: named.chain(implied).collect(),
             allows_setuid: self.allow_setuid_or_default().value,

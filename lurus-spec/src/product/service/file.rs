@@ -17,30 +17,6 @@ use crate::product::service::container_check::is_within;
 use crate::product::service::placeholders::Placeholders;
 use crate::report::Origin;
 
-/// The content of a file: text, or text joined with values.
-#[diagnostic::on_unimplemented(
-    message = "`{Self}` cannot be the content of a file",
-    label = "neither text nor a value",
-    note = "for a file that holds only a secret, write `Value::from(secret!(\"mail-token\"))`"
-)]
-pub trait FileText {
-    /// The content.
-    fn into_content(self) -> Value;
-}
-
-#[diagnostic::do_not_recommend]
-impl<T: Into<String>> FileText for T {
-    fn into_content(self) -> Value {
-        Value::from(self.into())
-    }
-}
-
-impl FileText for Value {
-    fn into_content(self) -> Value {
-        self
-    }
-}
-
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct MountedFile {
     pub(super) path: AbsPath,
@@ -128,10 +104,10 @@ impl Service {
     /// Default: none. Each call adds one. A change restarts the program.
     #[track_caller]
     #[must_use = "a setter returns the component that it changed"]
-    pub fn file(mut self, path: impl Into<Input<AbsPath>>, text: impl FileText) -> Self {
+    pub fn file(mut self, path: impl Into<Input<AbsPath>>, text: impl IntoValue) -> Self {
         let origin = Origin::caller();
         if let Some(path) = self.meta.take("file", path.into(), &origin) {
-            let value = text.into_content();
+            let value = text.into_value();
             self.files
                 .push(Setting::new(MountedFile { path, value }, origin));
         }
@@ -160,13 +136,25 @@ impl Service {
         self
     }
 
-    /// The values in its variables and files, each with its place.
+    /// The values in its variables, files and commands, each with its place.
     pub(super) fn placed_values(&self) -> impl Iterator<Item = (&Value, &Origin)> {
         let variables = self
             .variables
             .iter()
             .map(|set| (&set.value.value, &set.origin));
-        variables.chain(self.file_values())
+        let commands = self.commands();
+        let words =
+            commands.flat_map(|(_, words, origin)| words.iter().map(move |word| (word, origin)));
+        variables.chain(self.file_values()).chain(words)
+    }
+
+    /// The values with which an instance starts: not those of the commands that run beside it.
+    pub(super) fn startup_values(&self) -> impl Iterator<Item = &Value> {
+        let variables = self.variables.iter().map(|set| &set.value.value);
+        let files = self.file_values().map(|(value, _)| value);
+        let commands = self.entrypoint.iter().chain(&self.command);
+        let words = commands.flat_map(|set| &set.value.0);
+        variables.chain(files).chain(words)
     }
 
     pub(super) fn file_values(&self) -> impl Iterator<Item = (&Value, &Origin)> {

@@ -4,19 +4,11 @@ use std::collections::BTreeMap;
 
 use crate::component::{EndpointRef, Lowering, Own, Part, Value};
 use crate::literal::EnvName;
-use crate::plan::{Container, Kind, Resources, Runs, Stop, Symbol, Text, Workload};
+use crate::plan::{Container, Kind, PortName, Resources, Runs, Stop, Symbol, Text, Workload};
+use crate::product::service::command::resolved;
 use crate::product::service::{MEMORY, Service};
 use crate::words::Words;
 use crate::yaml::{Node, map, seq};
-
-fn container(service: &Service, lowering: &Lowering<'_>) -> Container {
-    let resolve = |value: &Value| value.resolve(&service.meta.name.value, lowering);
-    let files = service.lowered_files(resolve, |secret| lowering.is_given(secret));
-    Container {
-        files: files.mounts,
-        ..service.container()
-    }
-}
 
 pub(super) fn is_stateless(service: &Service) -> bool {
     let mut parts = service.placed_values().flat_map(|(value, _)| value.parts());
@@ -35,12 +27,8 @@ pub(super) fn is_stateless(service: &Service) -> bool {
 pub(super) fn lower(service: &Service, lowering: &Lowering<'_>) -> Vec<Workload> {
     let meta = &service.meta;
     let name = &meta.name.value;
-    let by_address = service.by_address.as_ref().is_some_and(|set| set.value);
     let mut host_names = BTreeMap::new();
-    let mut resolve = |value: &Value| match by_address {
-        true => value.resolve(name, lowering),
-        false => value.resolve_by_name(name, lowering, &mut host_names),
-    };
+    let mut resolve = |value: &Value| service.resolve(value, lowering, &mut host_names);
     let files = service.lowered_files(&mut resolve, |secret| lowering.is_given(secret));
     let env: BTreeMap<EnvName, Text> = service
         .environment()
@@ -72,7 +60,18 @@ pub(super) fn lower(service: &Service, lowering: &Lowering<'_>) -> Vec<Workload>
             ..Resources::of(meta, MEMORY)
         },
     );
-    let words = service.command.iter().flat_map(|set| &set.value.0);
+    let command = resolved(service.command.as_ref(), &mut resolve);
+    let migration = service.migration(&mut resolve);
+    let container = Container {
+        files: files.mounts,
+        ..service.container(&mut resolve)
+    };
+    let own_address = |port: &PortName| match service.fixed(port) {
+        // The check runs inside the instance, which has its own network.
+        Some(number) => format!("127.0.0.1:{number}"),
+        None => format!("{}:{}", Symbol::OwnAddress, Symbol::OwnPort(port.clone())),
+    };
+    let health = service.health(lowering, own_address, &mut resolve);
     let (scratch_programs, scratch) = service.scratch_directories();
     let mut ports = service.ports.iter().map(|set| set.value.name);
     let first_tcp = ports.find(|port| service.udp.iter().all(|set| set.value != *port));
@@ -82,21 +81,17 @@ pub(super) fn lower(service: &Service, lowering: &Lowering<'_>) -> Vec<Workload>
         file_secrets: files.secrets,
         kind: runs.map_or(Kind::Service, |runs| Kind::Scheduled(Box::new(runs))),
         user: user.map(|number| format!("{number}:{number}")),
-        command: words.map(|word| Text::literal(word)).collect(),
+        command,
         connections: Some(connections(service, &env, lowering)),
         env,
         host_names,
-        health: service.health(lowering, |port| match service.fixed(port) {
-            // The check runs inside the instance, which has its own network.
-            Some(number) => format!("127.0.0.1:{number}"),
-            None => format!("{}:{}", Symbol::OwnAddress, Symbol::OwnPort(port.clone())),
-        }),
+        health,
         // Without a check of its own, an instance must at least listen.
         gate: service
             .ready()
             .or_else(|| super::Check::tcp().probe(first_tcp)),
         start_timeout: service.start_timeout.as_ref().map(|set| set.value),
-        migration: service.migration(),
+        migration,
         live: live.and_then(|set| set.value.probe(first)),
         stop: Stop {
             signal: None,
@@ -112,7 +107,7 @@ pub(super) fn lower(service: &Service, lowering: &Lowering<'_>) -> Vec<Workload>
         published: service.public.iter().map(|set| set.value.into()).collect(),
         scratch,
         scratch_programs,
-        container: container(service, lowering),
+        container,
         ..workload
     }]
 }

@@ -1,36 +1,15 @@
-//! The migration of a service: its setter, its place in the plan, and its rule.
+//! The migration of a service: its place in the plan, and its rule.
 
-use crate::component::{Check, Rule, View, name_of};
-use crate::model::{Refused, Setting};
-use crate::plan::Migration;
-use crate::product::service::{Service, WordList, migration_session};
-use crate::report::{Origin, Report};
+use crate::component::{Check, Rule, Value, View, name_of};
+use crate::plan::{Migration, Text};
+use crate::product::service::command::resolved;
+use crate::product::service::{Service, migration_session};
+use crate::report::Report;
 
 impl Service {
-    /// Runs this command once for each release, with the new image and the variables of the service, before any instance changes.
-    ///
-    /// Default: nothing. A change recreates the container.
-    #[track_caller]
-    #[must_use = "a setter returns the component that it changed"]
-    pub fn migrate<T: Into<String>>(mut self, words: impl IntoIterator<Item = T>) -> Self {
-        let words = WordList(words.into_iter().map(Into::into).collect());
-        if words.0.is_empty() {
-            self.meta.refused.push(Refused {
-                option: "migrate",
-                text: String::new(),
-                why: "a command has at least one word; write it, or leave `.migrate` out"
-                    .to_owned(),
-                origin: Origin::caller(),
-            });
-            return self;
-        }
-        self.migrate = Some(Setting::new(words, Origin::caller()));
-        self
-    }
-
-    pub(super) fn migration(&self) -> Option<Migration> {
+    pub(super) fn migration(&self, resolve: impl FnMut(&Value) -> Text) -> Option<Migration> {
         Some(Migration {
-            command: self.migrate.as_ref()?.value.0.clone(),
+            command: resolved(Some(self.migrate.as_ref()?), resolve),
             timeout: self.migrate_timeout_or_default().value,
         })
     }

@@ -30,6 +30,7 @@
 
 mod check;
 mod client_settings;
+mod command;
 mod container;
 mod container_check;
 mod env_file;
@@ -56,6 +57,8 @@ mod volume;
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeMap;
+
 use crate::component::observe::Metrics;
 use crate::component::{
     Call, Component, Data, Declaration, Endpoint, EndpointRef, Group, GroupMember, GroupPort, Http,
@@ -65,7 +68,7 @@ use crate::component::{
 use crate::literal::{AbsPath, Duration, EnvName, Input, Name, Port, SecretName, Size};
 use crate::model::{ChangeCosts, Described as _, ImageRef, Inventory, Meta, Refused, Setting};
 use crate::plan::{
-    Details, Health, HostMount, PortName, Probe, Procedure, Runs, Schedule, Workload,
+    Details, Health, HostMount, PortName, Probe, Procedure, Runs, Schedule, Text, Workload,
     has_token_characters,
 };
 use crate::report::Origin;
@@ -73,13 +76,12 @@ use crate::words::Words;
 
 use container::SizedScratch;
 use file::{Fill, MountedFile};
+use variable::MetricsEndpoint;
 
 pub(crate) use check::RULES;
-pub use file::FileText;
+pub use command::{Arguments, WordList};
 pub use probe::{Check, ProbeTool, UrlPath};
-pub use variable::{
-    Arguments, Called, NamedPort, OwnSecret, Pool, RedisClient, Series, Variable, WordList,
-};
+pub use variable::{Called, NamedPort, OwnSecret, Pool, RedisClient, Series, Variable};
 pub use volume::{OthersVolume, OwnVolume};
 
 /// A stateless application: identical instances behind a load balancer. Environment variables tell them what to connect to.
@@ -91,7 +93,7 @@ pub struct Service {
     /// Caddy image, fails with "operation not permitted": grant it with `.capabilities([…])`.
     #[option(required, cost = "recreate", plain)]
     image: Setting<ImageRef>,
-    /// A named port on which each instance listens. Probes and metrics use the first port, unless a probe names another.
+    /// A named port on which each instance listens. Probes and metrics use the first port, unless they name another.
     /// `url()` of the service's reference points to the port named `http`.
     #[option(
         each = "port",
@@ -140,7 +142,8 @@ pub struct Service {
         call = r#".schedule("03:00")"#
     )]
     schedule: Option<Setting<Schedule>>,
-    /// The command of each instance, as a list of arguments. It is not run by a shell.
+    /// The command of each instance, as a list of arguments. It is not run by a shell. This and all other commands take
+    /// values without secrets too: `args!["serve", "--port", Own::port("http")]`.
     #[option(
         default = "the image's own",
         cost = "recreate",
@@ -268,14 +271,15 @@ pub struct Service {
     /// The `Host` header of its HTTP checks.
     #[option(default = "the name of the first route to it", cost = "recreate")]
     probe_host: Option<Setting<crate::literal::DomainName>>,
-    /// The URL path of its metrics, on its first port. Edges do not serve it.
+    /// The URL path of its metrics, on its first port. For another port, write `.metrics_at("metrics", "/metrics")`. Edges do not
+    /// serve it.
     #[option(
         default = "none",
         cost = "reload",
         manual,
         call = r#".metrics("/metrics")"#
     )]
-    metrics: Option<Setting<&'static str>>,
+    metrics: Option<Setting<MetricsEndpoint>>,
     /// The metrics series that it exports, one on each line and sorted by name. A line has the name, the type and the
     /// labels, separated by tabs, with commas between the labels.
     #[option(
@@ -526,13 +530,16 @@ impl ServiceRef {
     }
 }
 
+#[lurus_macros::manual]
 impl Service {
     /// Refers to a service that is added later: `Service::named("web").url()`. If two services call each other, one of the two values
     /// has to be `.optional()`, so that one can start first.
     pub fn named(name: impl Into<Input<Name>>) -> ServiceRef {
         Self::new(name, ImageRef::new("unnamed")).reference()
     }
+}
 
+impl Service {
     /// Listens on this port. Further instances on the same host use the numbers that follow.
     ///
     /// Default: none. Each call adds one. A change follows a procedure: every client needs the new port.
@@ -582,37 +589,6 @@ impl Service {
     #[must_use = "a setter returns the component that it changed"]
     pub fn by_address(mut self) -> Self {
         self.by_address = Some(Setting::new(true, Origin::caller()));
-        self
-    }
-
-    /// Runs this command instead of the image's own.
-    ///
-    /// Default: the image's own. A change recreates the container.
-    #[track_caller]
-    #[must_use = "a setter returns the component that it changed"]
-    pub fn command<T: Into<String>>(mut self, words: impl Arguments<T>) -> Self {
-        let words = WordList(words.arguments().map(Into::into).collect());
-        self.command = Some(Setting::new(words, Origin::caller()));
-        self
-    }
-
-    /// Sets up each new instance by running this command inside it, before an edge sends users to it.
-    ///
-    /// Default: nothing. A change recreates the container.
-    #[track_caller]
-    #[must_use = "a setter returns the component that it changed"]
-    pub fn setup<T: Into<String>>(mut self, words: impl Arguments<T>) -> Self {
-        let words = WordList(words.arguments().map(Into::into).collect());
-        if words.0.is_empty() {
-            self.meta.refused.push(Refused {
-                option: "setup",
-                text: String::new(),
-                why: "a command has at least one word; write it, or leave `.setup` out".to_owned(),
-                origin: Origin::caller(),
-            });
-            return self;
-        }
-        self.setup = Some(Setting::new(words, Origin::caller()));
         self
     }
 
@@ -672,11 +648,25 @@ impl Service {
     /// Default: none. A change reloads the metrics collector.
     #[track_caller]
     #[must_use = "a setter returns the component that it changed"]
-    pub fn metrics(mut self, path: &'static str) -> Self {
+    pub fn metrics(self, path: &'static str) -> Self {
+        self.with_metrics(None, path)
+    }
+
+    /// Serves metrics on the port with this name, at this path.
+    ///
+    /// Default: none. A change reloads the metrics collector.
+    #[track_caller]
+    #[must_use = "a setter returns the component that it changed"]
+    pub fn metrics_at(self, port: &'static str, path: &'static str) -> Self {
+        self.with_metrics(Some(port), path)
+    }
+
+    #[track_caller]
+    fn with_metrics(mut self, port: Option<&'static str>, path: &'static str) -> Self {
         let origin = Origin::caller();
         let given = Input::<probe::MetricsPath>::from(path);
         if self.meta.accept("metrics", given, &origin).is_some() {
-            self.metrics = Some(Setting::new(path, origin));
+            self.metrics = Some(Setting::new(MetricsEndpoint { port, path }, origin));
         }
         self
     }
@@ -732,6 +722,20 @@ impl Service {
         self
     }
 
+    /// A value as its instances read it. Adds each host name in it to `names`, with its address.
+    fn resolve(
+        &self,
+        value: &Value,
+        lowering: &Lowering<'_>,
+        names: &mut BTreeMap<String, String>,
+    ) -> Text {
+        let name = &self.meta.name.value;
+        match self.by_address_or_default().value {
+            true => value.resolve(name, lowering),
+            false => value.resolve_by_name(name, lowering, names),
+        }
+    }
+
     /// The maximum duration of a request, and the place in the description that sets it.
     pub(crate) fn longest_request(&self) -> (Duration, Origin) {
         self.timeout_or_default().into_parts()
@@ -780,10 +784,17 @@ impl Service {
 
     /// The health check that runs inside an instance; `at` gives `address:port` of a port. `None` if the image has no
     /// program for it.
-    fn health(&self, lowering: &Lowering<'_>, at: impl Fn(&PortName) -> String) -> Option<Health> {
+    fn health(
+        &self,
+        lowering: &Lowering<'_>,
+        at: impl Fn(&PortName) -> String,
+        resolve: impl FnMut(&Value) -> Text,
+    ) -> Option<Health> {
         let tool = self.probe_with.as_ref()?;
         let timeout = self.probe_timeout_or_default().value;
-        let mut health = tool.value.health(self.ready().as_ref(), timeout, at)?;
+        let mut health = tool
+            .value
+            .health(self.ready().as_ref(), timeout, at, resolve)?;
         health.interval = self.probe_interval_or_default().value;
         health.retries = self.probe_retries_or_default().value;
         let headers = lowering.probe_headers(&self.meta.name.value);
@@ -951,7 +962,10 @@ impl Component for Service {
             to: set.value.to.clone(),
             port: set.value.port,
         });
-        let metrics = self.metrics.as_ref().zip(self.first_port());
+        let metrics = self.metrics.as_ref().and_then(|set| {
+            let MetricsEndpoint { port, path } = set.value;
+            Some((path, port.or(self.first_port())?))
+        });
         let (exporter, lines) = match &self.series {
             Some(set) => (set.value.exporter, set.value.lines),
             None => ("a service without a list of series", ""),
@@ -972,9 +986,9 @@ impl Component for Service {
             calls: calls.collect(),
             metrics: metrics
                 .iter()
-                .map(|(path, port)| Metrics {
-                    path: path.value,
-                    ..Metrics::new(name, name, *port, exporter, lines)
+                .map(|&(path, port)| Metrics {
+                    path,
+                    ..Metrics::new(name, name, port, exporter, lines)
                 })
                 .collect(),
             rule_groups: metrics

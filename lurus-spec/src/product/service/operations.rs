@@ -1,10 +1,13 @@
 //! The data for a service's runbook. Its text is in `runbook.md.hbs`, and in `runs.md.hbs` if it has a schedule.
 
+use std::collections::BTreeMap;
+
 use serde_json::json;
 
-use crate::component::{Lowering, Peer};
-use crate::plan::{Procedure, Text, runbook, runbook_words};
+use crate::component::{Lowering, Peer, Value};
+use crate::plan::{PortName, Procedure, Text, runbook, runbook_words};
 use crate::product::service::Service;
+use crate::product::service::command::resolved;
 
 pub(super) fn operations(service: &Service, lowering: &Lowering<'_>) -> Vec<Procedure> {
     let name = &service.meta.name.value;
@@ -22,7 +25,8 @@ pub(super) fn operations(service: &Service, lowering: &Lowering<'_>) -> Vec<Proc
         let (english, chinese) = (include_str!("runs.md.hbs"), include_str!("runs.zh.md.hbs"));
         return runbook(english, chinese, &data);
     }
-    let health = service.health(lowering, |port| {
+    let resolve = |value: &Value| service.resolve(value, lowering, &mut BTreeMap::new());
+    let address = |port: &PortName| {
         let unnamed = first
             .port(port)
             .filter(|_| lowering.is_interchangeable(name));
@@ -31,7 +35,8 @@ pub(super) fn operations(service: &Service, lowering: &Lowering<'_>) -> Vec<Proc
         }
         let peers = lowering.peers(name, port);
         peers.first().map(Peer::to_string).unwrap_or_default()
-    });
+    };
+    let health = service.health(lowering, address, resolve);
     let health = health.map(|health| runbook_words(health.command.iter().map(Text::tokens)));
     let readiness = service.readiness.as_ref();
     let setup = service.setup.as_ref();
@@ -44,7 +49,7 @@ pub(super) fn operations(service: &Service, lowering: &Lowering<'_>) -> Vec<Proc
         "several": !others.is_empty(),
         "readiness": readiness.map(|set| set.value.to_string()),
         "health": health,
-        "setup": setup.map(|set| runbook_words(&set.value.0)),
+        "setup": setup.map(|_| runbook_words(resolved(setup, resolve).iter().map(Text::tokens))),
         "drain": service.drain_time().to_string(),
         "grace": service.grace().to_string(),
     });

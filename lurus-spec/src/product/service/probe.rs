@@ -6,10 +6,12 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use crate::component::{IntoValue, Value};
 use crate::literal::{Duration, Input, LiteralError, literal};
 use crate::model::leaves::{Leaves, Nested};
 use crate::model::{Refused, accept};
 use crate::plan::{Ask, Health, PortName, Probe, Text};
+use crate::product::service::command::{joined, record};
 use crate::report::Origin;
 
 literal! {
@@ -151,7 +153,7 @@ pub enum ProbeTool {
     Curl,
     /// A command in the image that exits with status 0 if the instance can serve requests. It is a list of words; no
     /// shell reads it.
-    Command(Vec<String>),
+    Command(Vec<Value>),
 }
 
 /// Time after the start in which failures do not count, because an application first connects to everything that it
@@ -160,8 +162,8 @@ const START_PERIOD: Duration = Duration::secs(30);
 
 impl ProbeTool {
     /// Uses a command in the image.
-    pub fn command<T: Into<String>>(words: impl IntoIterator<Item = T>) -> Self {
-        Self::Command(words.into_iter().map(Into::into).collect())
+    pub fn command<T: IntoValue>(words: impl IntoIterator<Item = T>) -> Self {
+        Self::Command(words.into_iter().map(IntoValue::into_value).collect())
     }
 
     /// The command as the container runtime runs it; `at` gives `address:port` of a named port. `None` if there is no check that the
@@ -171,6 +173,7 @@ impl ProbeTool {
         ready: Option<&Probe>,
         timeout: Duration,
         at: impl Fn(&PortName) -> String,
+        resolve: impl FnMut(&Value) -> Text,
     ) -> Option<Health> {
         let url = || {
             let probe = ready?;
@@ -188,7 +191,7 @@ impl ProbeTool {
         let command = match self {
             Self::Wget => asking(&["wget", "-q", "-T", &limit, "-O", "/dev/null"], url()?),
             Self::Curl => asking(&["curl", "-fsS", "-m", &limit, "-o", "/dev/null"], url()?),
-            Self::Command(words) => words.iter().map(|word| Text::literal(word)).collect(),
+            Self::Command(words) => words.iter().map(resolve).collect(),
         };
         Some(Health {
             timeout,
@@ -212,7 +215,7 @@ impl fmt::Display for ProbeTool {
         match self {
             Self::Wget => f.write_str("wget"),
             Self::Curl => f.write_str("curl"),
-            Self::Command(words) => f.write_str(&words.join(" ")),
+            Self::Command(words) => joined(words).fmt(f),
         }
     }
 }
@@ -221,7 +224,7 @@ impl Nested for ProbeTool {
     fn leaves(&self, leaves: &mut Leaves) {
         match self {
             Self::Wget | Self::Curl => leaves.value("", self),
-            Self::Command(words) => leaves.command("command", words),
+            Self::Command(words) => record(leaves, "command", words),
         }
     }
 }

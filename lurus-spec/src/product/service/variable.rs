@@ -36,26 +36,12 @@ pub struct NamedPort {
     pub port: Port,
 }
 
-/// Words of a command.
+/// Where a service serves its metrics.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct WordList(pub Vec<String>);
-
-/// A command as a list of arguments.
-#[diagnostic::on_unimplemented(
-    message = "a command is a list of arguments, not `{Self}`",
-    label = "no shell splits this",
-    note = "write `[\"bundle\", \"exec\", \"puma\"]`, or `[\"sh\", \"-c\", \"…\"]` if the command needs a shell"
-)]
-pub trait Arguments<T> {
-    /// The arguments, in order.
-    fn arguments(self) -> impl Iterator<Item = T>;
-}
-
-#[diagnostic::do_not_recommend]
-impl<T, I: IntoIterator<Item = T>> Arguments<T> for I {
-    fn arguments(self) -> impl Iterator<Item = T> {
-        self.into_iter()
-    }
+pub(super) struct MetricsEndpoint {
+    /// `None` for its first port.
+    pub(super) port: Option<&'static str>,
+    pub(super) path: &'static str,
 }
 
 /// A system outside the cluster that a service calls.
@@ -180,15 +166,12 @@ impl fmt::Display for NamedPort {
     }
 }
 
-impl fmt::Display for WordList {
+impl fmt::Display for MetricsEndpoint {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0.join(" "))
-    }
-}
-
-impl Nested for WordList {
-    fn leaves(&self, leaves: &mut Leaves) {
-        leaves.command("", &self.0);
+        f.write_str(self.path)?;
+        self.port
+            .iter()
+            .try_for_each(|port| write!(f, " at {port}"))
     }
 }
 

@@ -3,7 +3,7 @@
 use serde::Serialize;
 
 use crate::file_tree::{File, header};
-use crate::plan::{Plan, Workload};
+use crate::plan::{Plan, Symbol, Text, Workload};
 use crate::targets::migration::MIGRATION;
 use crate::targets::shell;
 use crate::template;
@@ -42,13 +42,15 @@ pub(in crate::targets) fn script(
     runs_as: &str,
     file: &str,
     state: Option<String>,
+    fill: &dyn Fn(&Symbol) -> String,
 ) -> Option<File> {
     let migration = workload.migration.as_ref()?;
     let identity = plan.identity();
     let (release, deadline) = (identity.label("release"), identity.label("deadline"));
     let label = |name: &str| format!("{{{{index .Config.Labels \"{name}\"}}}}");
     let ended = "{{.State.Status}} {{.State.ExitCode}} {{.State.OOMKilled}}";
-    let entrypoint = &workload.container.migration_entrypoint;
+    let filled = |words: &[Text]| Vec::from_iter(words.iter().map(|word| word.resolve(fill)));
+    let entrypoint = filled(&workload.container.migration_entrypoint);
     // Compose splits the option as a shell would, so it gets only the program, quoted for that.
     let (entrypoint, arguments) = match entrypoint.split_first() {
         Some((program, rest)) => (
@@ -65,7 +67,7 @@ pub(in crate::targets) fn script(
         container: format!("{}-{}_{MIGRATION}", identity.project(), workload.name),
         image: shell::line([workload.image.to_string()]),
         entrypoint,
-        command: shell::line(arguments.iter().chain(&migration.command)),
+        command: shell::line(arguments.iter().chain(&filled(&migration.command))),
         timeout: migration.timeout.to_string(),
         seconds: migration.seconds(),
         file: file.to_owned(),

@@ -137,7 +137,10 @@ pub(super) fn command(
             let run = ["run", "--rm", "--no-deps", "-T", "--name", &called, name];
             with(described, &run)
         }
-        Act::Run(words) => with(known, &inside(&["exec", "-T", name], words)),
+        Act::Run(words) => {
+            let words = Vec::from_iter(words.iter().map(|word| Text::fill(word, fill)));
+            with(known, &inside(&["exec", "-T", name], &words))
+        }
         Act::Logs => with(known, &["logs", "--tail", "50", name]),
         Act::Stop | Act::Start | Act::Erase => return at_once(plan, sudo, file, &[member], act),
         Act::Restart => with(known, &["restart", name]),

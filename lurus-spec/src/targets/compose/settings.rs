@@ -2,8 +2,9 @@
 
 use crate::file_tree::digest;
 use crate::literal::AbsPath;
-use crate::plan::{Container, Symbol};
+use crate::plan::{Container, Symbol, Text};
 use crate::targets::compose::{Deployed, FILLED, bytes, config_path, programs};
+use crate::targets::migration::words_digest;
 use crate::targets::written::written;
 use crate::yaml::{Node, map, seq};
 
@@ -25,13 +26,13 @@ impl<'a> Deployed<'a> {
     /// A setup runs in new containers, so another command has to make some.
     pub(super) fn setup_digest(&self) -> Option<String> {
         let words = &self.container().setup;
-        (!words.is_empty()).then(|| digest(words.join("\0").as_bytes())[..16].to_owned())
+        (!words.is_empty()).then(|| words_digest(words))
     }
 
-    pub(super) fn entrypoint(&self, words: &[String]) -> Node {
+    pub(super) fn entrypoint(&self, words: &[Text]) -> Node {
         let own: Vec<String> = match words {
             [] => Vec::from_iter(self.workload.program.map(str::to_owned)),
-            words => words.iter().map(|word| word.replace('$', "$$")).collect(),
+            words => words.iter().map(|word| self.interpolated(word)).collect(),
         };
         let dirs = self.workload.config_of(self.member);
         let linked = dirs.filter(|_| self.programs().is_some());

@@ -1,13 +1,18 @@
 //! Migrations on hosts. Each host of a service has the script, so that any of them can run it.
 
 use crate::file_tree::FileTree;
-use crate::plan::{Kind, Member, Plan, Workload};
+use crate::plan::{Kind, Member, Plan, Symbol, Workload};
 use crate::targets::hosts::{Hosts, task};
 use crate::targets::migration::{by_hand, script};
 use crate::targets::{BookStep, compose};
 
 /// Adds the scripts of a host with these members.
-pub(super) fn put(tree: &mut FileTree, plan: &Plan, members: &[(&Workload, &Member)]) {
+pub(super) fn put(
+    tree: &mut FileTree,
+    plan: &Plan,
+    members: &[(&Workload, &Member)],
+    fill: &dyn Fn(&Member, &Symbol) -> String,
+) {
     for (workload, _) in plan.migrations() {
         let first = members.iter().find(|(own, _)| own.name == workload.name);
         let file = first.and_then(|(_, member)| {
@@ -18,6 +23,7 @@ pub(super) fn put(tree: &mut FileTree, plan: &Plan, members: &[(&Workload, &Memb
                 member.name.as_str(),
                 "docker-compose.yml",
                 state,
+                &|symbol| fill(member, symbol),
             )
         });
         if let Some(file) = file {

@@ -111,7 +111,7 @@ fn host_tree(
     let file = "docker-compose.yml";
     let more = Node::empty_map().with_filled("networks", networks);
     write(&mut tree, file, plan, deployed, more, Some(services));
-    super::migration::put(&mut tree, plan, members);
+    super::migration::put(&mut tree, plan, members, fill);
     tree
 }
 

@@ -229,7 +229,12 @@ pub(super) fn unsayable(filler: &Filler<'_>, workload: &Workload) -> Vec<(String
             miss(what, &help);
         }
     }
-    if !workload.command.iter().all(sayable) {
+    let mut command = workload
+        .container
+        .entrypoint
+        .iter()
+        .chain(&workload.command);
+    if !command.all(sayable) {
         miss("a command that differs between members".to_owned(), split);
     }
     let asked_inside = workload.health.iter().filter(|_| workload.ready.is_none());
@@ -239,6 +244,13 @@ pub(super) fn unsayable(filler: &Filler<'_>, workload: &Workload) -> Vec<(String
             let what = "a health check that differs between members".to_owned();
             miss(what, "check it over the network instead");
         }
+    }
+    if !workload.container.setup.iter().all(probed) {
+        let what = "a setup command that differs between members".to_owned();
+        miss(
+            what,
+            "pass the value with `.env(…)`, and let the command read that variable",
+        );
     }
     if parts.len() > 1 && !workload.volumes.is_empty() {
         let what = "volumes, because its first member differs".to_owned();

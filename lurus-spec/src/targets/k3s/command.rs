@@ -2,6 +2,8 @@
 //!
 //! In: a member and an action. Out: a command line with the name of the member's pod.
 
+use std::cell::LazyCell;
+
 use crate::plan::{Act, Kind, Member, Plan, Text, Workload};
 use crate::targets::access::{Access, input, tail};
 use crate::targets::k3s::address::{namespace_of, pod};
@@ -38,6 +40,8 @@ pub(super) fn command(
         (Act::Run(words), Kind::Service) => {
             // Some commands read a file or a secret.
             let exec = line(&["exec", "-i"]);
+            let words = Vec::from_iter(words.iter().map(|word| Text::from(word.as_str())));
+            let words = filled(plan, workload, member, &words);
             Some(format!("{exec} {pod} -- {}", shell::line(words)))
         }
         (Act::Logs, Kind::Service) => {
@@ -253,7 +257,7 @@ pub(super) fn filled(
     member: &Member,
     words: &[Text],
 ) -> Vec<String> {
-    let filler = Filler::of(plan);
+    let filler = LazyCell::new(|| Filler::of(plan));
     let words = words.iter();
     words
         .map(|word| word.resolve(|symbol| filler.in_file(workload, member, symbol)))

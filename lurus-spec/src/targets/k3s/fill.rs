@@ -283,7 +283,7 @@ impl<'a> Filler<'a> {
 
 /// The symbols in a workload's variables and commands.
 pub(super) fn of_template(workload: &Workload) -> BTreeSet<&Symbol> {
-    let texts = workload.command.iter().chain(workload.env.values());
+    let texts = workload.arguments().chain(workload.env.values());
     texts.flat_map(Text::holes).collect()
 }
 

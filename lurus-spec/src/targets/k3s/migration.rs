@@ -6,7 +6,7 @@
 use serde::Serialize;
 
 use crate::file_tree::{digest, header};
-use crate::plan::{Kind, Migration, Plan, SharedVolume, Text, Workload};
+use crate::plan::{Kind, Migration, Plan, SharedVolume, Workload};
 use crate::targets::k3s::address::{namespace, pod};
 use crate::targets::k3s::controller::Part;
 use crate::targets::k3s::fill::Filler;
@@ -134,11 +134,10 @@ fn as_task(workload: &Workload, migration: &Migration) -> Workload {
         name: volume.name,
         mount: volume.mount.clone(),
     });
-    let words = migration.command.iter();
     Workload {
         kind: Kind::Task { after: Vec::new() },
         members: workload.members.iter().take(1).cloned().collect(),
-        command: words.map(|word| Text::literal(word)).collect(),
+        command: migration.command.clone(),
         volumes: Vec::new(),
         shared_volumes: own.chain(workload.shared_volumes.iter().cloned()).collect(),
         health: None,

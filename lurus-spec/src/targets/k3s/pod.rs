@@ -254,9 +254,10 @@ impl<'a> Template<'a> {
             true => &settings.migration_entrypoint,
             false => &settings.entrypoint,
         };
+        let words = [&entrypoint[..], &workload.command[..]].concat();
         let entrypoint = match &entrypoint[..] {
             [] => seq(workload.program),
-            words => seq(words.iter().map(|word| word.replace('$', "$$"))),
+            words => seq(words.iter().map(|word| self.templated(word).text)),
         };
         let pull_policy = match self.filler.plan.may_pull(workload) {
             true => "IfNotPresent",
@@ -268,7 +269,7 @@ impl<'a> Template<'a> {
             .with("imagePullPolicy", pull_policy)
             .with_filled("command", entrypoint)
             .with_filled("args", seq(arguments))
-            .with_filled("env", self.environment(&workload.command, &workload.env))
+            .with_filled("env", self.environment(&words, &workload.env))
             .with_filled("ports", seq(ports))
             .with("resources", resources(workload.resources.memory, processor))
             .with_some("startupProbe", self.startup())

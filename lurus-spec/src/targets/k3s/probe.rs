@@ -107,7 +107,10 @@ impl Template<'_> {
         const PERIOD: u64 = 5;
         let words = &self.settings().setup;
         (!words.is_empty() && !self.is_migration).then(|| {
-            let command = seq(words.iter().map(|word| word.replace('$', "$$")));
+            let command = seq(words.iter().map(|word| {
+                let word = self.filler.probed(self.workload, self.members(), word);
+                word.expect("a checked plan has the same setup for all members of a part")
+            }));
             let failures = self.longest_start().as_secs() / PERIOD;
             map([("exec", map([("command", command)]))])
                 .with("periodSeconds", int(PERIOD))

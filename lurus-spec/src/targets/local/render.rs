@@ -48,7 +48,7 @@ pub(super) fn render(plan: &Plan) -> FileTree {
         machine::script(plan, &engine.addresses),
     );
     scripts.put(&mut tree);
-    super::migration::put(&mut tree, plan);
+    super::migration::put(&mut tree, plan, &engine);
     let fill = |member: &Member, symbol: &Symbol| engine.fill(member, symbol);
     tree.put(CLIENTS, clients(plan, &engine.index, &fill, &[]));
     tree

@@ -4,7 +4,7 @@
 //! several stacks are in the file of the whole cluster.
 
 use crate::literal::Name;
-use crate::plan::{self, Kind, Member, Plan, Workload};
+use crate::plan::{self, Kind, Member, Plan, Text, Workload};
 use crate::targets::compose::Helper;
 use crate::targets::local::WHOLE;
 use crate::targets::local::render::Engine;
@@ -106,7 +106,7 @@ fn setup(engine: &Engine<'_>, plan: &Plan, workload: &Workload, member: &Member)
     let words = &workload.container.setup;
     engine
         .one_off_of(plan, workload, member, network, &without)
-        .with("entrypoint", verbatim(words))
+        .with("entrypoint", verbatim(engine, member, words))
         .with("restart", restart)
         .with(
             "depends_on",
@@ -120,14 +120,15 @@ fn is_guarded(plan: &plan::Plan, migrating: &Workload) -> bool {
     guards.any(|guard| guard.clients.contains(&migrating.component))
 }
 
-fn migration(engine: &Engine<'_>, plan: &Plan, workload: &Workload, command: &[String]) -> Node {
+fn migration(engine: &Engine<'_>, plan: &Plan, workload: &Workload, command: &[Text]) -> Node {
+    let first = &workload.members[0];
     let service = match &workload.container.migration_entrypoint[..] {
         [] => engine.one_off(plan, workload, &[]),
         words => engine
             .one_off(plan, workload, &["entrypoint"])
-            .with("entrypoint", verbatim(words)),
+            .with("entrypoint", verbatim(engine, first, words)),
     };
-    let service = service.with("command", verbatim(command));
+    let service = service.with("command", verbatim(engine, first, command));
     if is_guarded(plan, workload) {
         return service.with("scale", 0_u32);
     }
@@ -197,9 +198,10 @@ fn probe(engine: &Engine<'_>, plan: &Plan, workload: &Workload) -> Node {
         .with("command", seq([Node::block(script.replace('$', "$$"))]))
 }
 
-/// Words in which Compose replaces no variable.
-fn verbatim(words: &[String]) -> Node {
-    seq(words.iter().map(|word| word.replace('$', "$$")))
+/// The words for a member, in which Compose replaces no variable.
+fn verbatim(engine: &Engine<'_>, member: &Member, words: &[Text]) -> Node {
+    let filled = |word: &Text| word.resolve(|symbol| engine.fill(member, symbol));
+    seq(words.iter().map(|word| filled(word).replace('$', "$$")))
 }
 
 fn depends_on(needs: impl IntoIterator<Item = (String, &'static str)>) -> Node {

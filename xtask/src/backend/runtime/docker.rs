@@ -1,6 +1,6 @@
 //! What `hosts` and `local` share: the waits for containers.
 
-use lurus_spec::plan::{Act, Kind, Member, Plan, Workload};
+use lurus_spec::plan::{Act, Kind, Member, Plan, Text, Workload};
 use lurus_spec::targets::Target;
 use lurus_spec::targets::compose::{Container, ServiceKind};
 use lurus_spec::targets::hosts::{Hosts, quoted};
@@ -76,7 +76,11 @@ pub(crate) fn set_up(
     seconds: Option<u64>,
 ) -> Option<String> {
     let words = Some(workload.container.setup()).filter(|words| !words.is_empty())?;
-    let command = target.command(plan, member, &Act::Run(words.to_vec()))?;
+    let command = target.command(
+        plan,
+        member,
+        &Act::Run(words.iter().map(Text::tokens).collect()),
+    )?;
     let seconds = start_limit(workload, seconds);
     let line = passes(plan, host, member, seconds, ["get set up", &command]);
     Some(format!("patiently {line}"))

@@ -16,7 +16,7 @@ Join values with `+`. Begin with `Value::from(…)` if the first part is a `Stri
     .env("DB_ADDRESS", db.host() + ":" + db.port())
     .env("AUTHORIZATION", Value::from("Bearer ") + secret!("mail-token"))
 
-A command cannot hold a value. Put the value into a variable, and read it in `["sh", "-c", "…"]`.
+In a command, mix text and values with `args!["serve", "--port", Own::port("http")]`.
 
 If a program has already encrypted data with such a constant, it needs that text to read the data: enter it as the value of
 a `cluster.secret(…)`, and then change the key as the program's manual says."#,
@@ -56,7 +56,8 @@ fn check(view: &View<'_>, report: &mut Report) {
             )),
         };
         let help = match place {
-            TextPlace::Option(_) => "this option takes only text; a service gets values through `.env(…)`, and its command can read them in `[\"sh\", \"-c\", \"…\"]`".to_owned(),
+            TextPlace::Option("command" | "entrypoint" | "migrate" | "migrate_entrypoint" | "probe_with" | "setup") => "join values with `+` instead of `format!`, as in `args![\"serve\", \"--port=\" + Own::port(\"http\")]`".to_owned(),
+            TextPlace::Option(_) => "this option takes only text; a service gets values in its variables, files and commands".to_owned(),
             TextPlace::Variable(_) | TextPlace::File(_) if secrets.contains(&words) => {
                 format!("write `secret!(\"{words}\")`, or join it with text: `Value::from(\"Bearer \") + secret!(\"{words}\")`")
             }

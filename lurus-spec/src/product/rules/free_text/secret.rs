@@ -18,8 +18,8 @@ the secret, and it could not be changed without a commit.
 Refer to the secret instead. Another component's secret is part of the value that it provides
 (`pg.primary().dsn("billing")`, `nats.url()`). For a secret of the service itself, write
 `.secret("SESSION_SECRET", "session-secret")`. Declare a secret of an outside service with
-`cluster.secret("mail-token")`, and pass it with `.env("MAIL_TOKEN", secret!("mail-token"))`. A secret has one line, so enter a
-private key as `base64 -w0 key.pem` prints it, and let the program decode it.
+`cluster.secret("mail-token")`, and pass it with `.env("MAIL_TOKEN", secret!("mail-token"))`. Mount a secret of several lines,
+such as a private key, as a file: `.file("/run/secrets/app.pem", secret!("app-key"))`.
 
 A URL with a password in a variable or a file is an error, and so is a whole private key in a variable. Everything else is a
 warning: names such as `SMTP_PASS`, settings such as `password=…` and `--token …`, and the prefixes of well-known tokens. If
@@ -83,7 +83,7 @@ fn help(kind: &str, component: &Name, place: &TextPlace) -> String {
              belongs to another component, use the value of that component"
         ),
         TextPlace::Option(_) if kind == "service" => format!(
-            "write `cluster.secret(\"{secret}\")` and `.env(\"KEY\", secret!(\"{secret}\"))`; a command can read `$KEY` in `[\"sh\", \"-c\", \"…\"]`"
+            "write `cluster.secret(\"{secret}\")` and `.env(\"KEY\", secret!(\"{secret}\"))`, and let the program read that variable"
         ),
         TextPlace::Option("receiver") => "end the URL of a webhook before the secret, and add `.token()`, which appends it outside git".to_owned(),
         TextPlace::Option(_) => "remove it: this option is committed in `generated/`".to_owned(),

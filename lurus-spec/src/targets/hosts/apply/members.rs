@@ -98,7 +98,7 @@ impl Scripts<'_> {
         });
         let serves = readiness::check(workload, member);
         let setup = Some(&workload.container.setup).filter(|words| !words.is_empty());
-        let setup = setup.map(|words| format!("awaits_setup {}", self.run(member, words)));
+        let setup = setup.map(|words| format!("awaits_setup {}", self.ask(member, words)));
         [
             ("validate", validate),
             ("setup", setup),
