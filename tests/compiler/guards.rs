@@ -9,23 +9,23 @@ use crate::rules::site::{NODE_1, NODE_2, empty};
 
 const LIST: &str = "allow 192.0.2.0/24; deny all;";
 
-fn to(service: &str) -> EndpointRef {
+pub(super) fn to(service: &str) -> EndpointRef {
     Service::named(service).http()
 }
 
-fn route(path: &str) -> Route {
+pub(super) fn route(path: &str) -> Route {
     Route::new(path, to("web"))
 }
 
-fn shop() -> VirtualHost {
+pub(super) fn shop() -> VirtualHost {
     VirtualHost::new("shop.example.com").with(route("/"))
 }
 
-fn www() -> VirtualHost {
+pub(super) fn www() -> VirtualHost {
     VirtualHost::new("www.example.com").with(route("/"))
 }
 
-fn serving(hosts: impl IntoIterator<Item = VirtualHost>) -> Cluster {
+pub(super) fn serving(hosts: impl IntoIterator<Item = VirtualHost>) -> Cluster {
     let mut cluster = empty();
     for (name, port) in [("web", 8000), ("gate", 4180)] {
         let service = Service::new(name, ImageRef::new("app")).user(1000);
@@ -37,7 +37,7 @@ fn serving(hosts: impl IntoIterator<Item = VirtualHost>) -> Cluster {
     cluster
 }
 
-fn findings(cluster: &Cluster) -> String {
+pub(super) fn findings(cluster: &Cluster) -> String {
     let report = described(cluster);
     let each = report
         .iter()
@@ -45,7 +45,7 @@ fn findings(cluster: &Cluster) -> String {
     Vec::from_iter(each).join(", ")
 }
 
-fn configuration(cluster: &Cluster) -> String {
+pub(super) fn configuration(cluster: &Cluster) -> String {
     let path = "test/hosts/node-1/config/edge-1/nginx/nginx.conf";
     read(&compiled(cluster), path).to_owned()
 }

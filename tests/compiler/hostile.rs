@@ -10,7 +10,7 @@ use lurus_spec::prelude::*;
 use lurus_spec::product::BUILT_IN;
 use lurus_spec::product::alertmanager::Address;
 use lurus_spec::product::nats::{StreamName, Subject};
-use lurus_spec::product::nginx::RoutePath;
+use lurus_spec::product::nginx::{RoutePath, RoutePattern};
 use serde_json::Value;
 
 use crate::compiled::{compiled, found, read};
@@ -259,6 +259,11 @@ fn a_setter_takes_a_text_as_it_is_or_refuses_it() {
         for (what, taken, host) in [
             ("name", is::<DomainName>(said), VirtualHost::new(said)),
             ("path", is::<RoutePath>(said), host().route(said, api())),
+            (
+                "pattern",
+                is::<RoutePattern>(said),
+                host().with(Route::matching(said, api())),
+            ),
             ("timeout", is::<Duration>(said), host().with(route)),
             (
                 "redirect",

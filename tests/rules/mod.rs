@@ -317,6 +317,8 @@ const CASES: &[(&str, Case)] = &[
     ("L1271", Case::Described(container::l1271)),
     ("L1280", Case::Described(stop_signal::l1280)),
     ("L1285", Case::Described(service::l1285)),
+    ("L1286", Case::Described(nginx::l1286)),
+    ("L1287", Case::Described(nginx::l1287)),
     ("L1301", Case::Described(backups::l1301)),
     ("L1302", Case::Described(backups::l1302)),
     ("L1303", Case::Described(backups::l1303)),

@@ -272,3 +272,16 @@ pub(crate) fn l1263() -> Cluster {
         host.with(Route::new("/admin/", edge::api()).basic_auth("team"))
     })
 }
+
+/// A password on a regular expression.
+pub(crate) fn l1286() -> Cluster {
+    let reports = Route::matching(r"^/reports/\d+$", edge::api()).basic_auth("team");
+    serving(Nginx::new("nginx"), |host| host.with(reports))
+}
+
+/// The upstream of a service that has no route.
+pub(crate) fn l1287() -> Cluster {
+    serving(Nginx::new("nginx"), |host| {
+        host.directive("location ~ /sync$ { proxy_pass http://worker.http; }")
+    })
+}

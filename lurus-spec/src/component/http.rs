@@ -1,6 +1,6 @@
 //! How HTTP requests travel through a cluster, as its proxies and applications describe it.
 
-use crate::component::EndpointRef;
+use crate::component::{EndpointRef, PathPattern};
 use crate::literal::DomainName;
 use crate::plan::Acme;
 use crate::report::Origin;
@@ -38,20 +38,41 @@ pub(crate) struct HttpSite {
 
 #[derive(Clone, Debug)]
 pub(crate) struct HttpRoute {
+    /// The beginning of all its paths.
     pub(crate) path: String,
+    /// With this, it takes only the paths that match, and wins over every route without one.
+    pub(crate) pattern: Option<PathPattern>,
     pub(crate) to: EndpointRef,
     pub(crate) assets: bool,
     pub(crate) is_public: bool,
     pub(crate) origin: Origin,
 }
 
+impl HttpRoute {
+    /// Its prefix or its regular expression.
+    pub(crate) fn paths(&self) -> &str {
+        let pattern = self.pattern.as_ref();
+        pattern.map_or(&self.path, |pattern| pattern.text.as_str())
+    }
+}
+
 impl HttpSite {
-    /// The route that gets a request.
+    pub(crate) fn prefix_routes(&self) -> impl Iterator<Item = &HttpRoute> {
+        self.routes.iter().filter(|route| route.pattern.is_none())
+    }
+
+    /// The route that gets a request, unless a regular expression takes it.
     pub(crate) fn route(&self, path: &str) -> Option<&HttpRoute> {
-        let matching = self
-            .routes
-            .iter()
-            .filter(|route| path.starts_with(&route.path));
+        let routes = self.prefix_routes();
+        let matching = routes.filter(|route| path.starts_with(&route.path));
         matching.max_by_key(|route| route.path.len())
+    }
+
+    /// That route, and those whose regular expression may take the request.
+    pub(crate) fn candidates(&self, path: &str) -> Vec<&HttpRoute> {
+        let overlaps =
+            |route: &&HttpRoute| route.pattern.as_ref().is_some_and(|it| it.overlaps(path));
+        let patterns = self.routes.iter().filter(overlaps);
+        self.route(path).into_iter().chain(patterns).collect()
     }
 }

@@ -45,6 +45,11 @@ pub(crate) fn dot_segments() -> String {
     format!("[^?]*(?:{SLASH}{SPACE}*{DOT}{SPACE}*(?:{DOT}{SPACE}*)?(?:{SLASH}|{END})|{nested})")
 }
 
+/// The pattern of a path whose first segment a router may read as a host.
+pub(crate) fn double_slash() -> String {
+    format!("/{SLASH}")
+}
+
 /// The rest of the refusals of a site, from its guarded and denied paths.
 #[derive(Debug)]
 pub(crate) struct Spellings<'a> {

@@ -8,6 +8,7 @@ mod network;
 mod options;
 mod outages;
 mod paths;
+mod patterns;
 mod routers;
 mod under_load;
 

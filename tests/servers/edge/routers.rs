@@ -25,6 +25,8 @@ const HANDLERS: [&str; 7] = [
     "/internal/",
 ];
 const ROUTERS: [(&str, u16); 3] = [("express", 9001), ("flask", 9002), ("mux", 9003)];
+/// Before each router, Nginx also has a route by regular expression, which takes many of the requests.
+const PATTERNS: [&str; 3] = ["^/.*[a-m]/", "(?i)^/a(dmin|pi)", "^/.+/.*/"];
 const ORDINARY: &str = "x a%2Fb a;v=1 a;v=1/b%2Fc a;b%2Fc a..b/ .hidden x?next=/../y 100%25%20off caf%C3%A9 %2F/x x//y";
 const FORGED: &str = "Forwarded X-Forwarded-For X-Real-IP X-Client-IP Client-IP True-Client-IP CF-Connecting-IP X-Cluster-Client-IP \
     X-Forwarded-Host X-Host X-Forwarded-Server X-Forwarded-Port X-Forwarded-Proto X-Forwarded-Scheme X-Forwarded-Ssl X-Url-Scheme \
@@ -191,13 +193,14 @@ fn start_nginx(network: &mut Network, sites: [Site; 3], is_behind: bool) -> Vec<
         .http_port(8080)
         .https_port(8443)
         .certificate(Certificate::new("shop").covers("*.lurus.cn"));
-    for (router, port) in ROUTERS {
+    for ((router, port), pattern) in ROUTERS.into_iter().zip(PATTERNS) {
         for (at, (site, host)) in sites.into_iter().zip(NODES).enumerate() {
             let web = service(&format!("{router}{at}")).on([host]);
             let web = cluster.add(web.port("http", port)).http();
             let name = format!("{router}{at}.lurus.cn");
             let host = VirtualHost::new(name.as_str());
             let host = site.routes(&web).into_iter().fold(host, VirtualHost::with);
+            let host = host.with(Route::matching(pattern, web));
             edge = edge.serves(site.denied().fold(host, VirtualHost::deny));
             let (address, port) = (EDGE.to_owned(), 8443);
             entrances.push((

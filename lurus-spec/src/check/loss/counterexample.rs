@@ -59,7 +59,8 @@ pub(super) fn stopped<'a>(
     for (proxy, route) in &routes {
         let text = format!(
             "`{proxy}` routes `{}` to `{}`, which is excepted",
-            route.path, route.to.component
+            route.paths(),
+            route.to.component
         );
         finding = finding.secondary(route.origin.clone(), text);
     }

@@ -39,13 +39,29 @@ pub(super) fn add(edge: &Deployed<'_>, all: &[Deployed<'_>], facts: &mut Vec<Fac
             }
         }
         routes(site, "/", all, &mut own);
+        for route in site.routes.iter().filter(|route| route.pattern.is_some()) {
+            let pattern = route.paths();
+            own.allows(&format!("requests to {} matching {pattern}", route.to));
+            if route.is_public {
+                own.allows(&format!("public requests matching {pattern}"));
+            }
+            let server = all.iter().find(|one| *one.name == route.to.component);
+            let sites = server
+                .into_iter()
+                .flat_map(|one| one.component.http_role().sites);
+            for proxy in sites.filter(|site| site.name.is_none()) {
+                routes(&proxy, &route.path, all, &mut own);
+            }
+        }
     }
 }
 
 /// Follows the requests under a path through the cluster's own proxies, which the checks keep free of cycles.
 fn routes(site: &HttpSite, under: &str, all: &[Deployed<'_>], own: &mut Writer<'_>) {
     let whole = site.route(under).map(|route| (under, route));
-    let parts = site.routes.iter().map(|route| (route.path.as_str(), route));
+    let parts = site
+        .prefix_routes()
+        .map(|route| (route.path.as_str(), route));
     let parts = parts.filter(|(path, _)| *path != under && path.starts_with(under));
     for (path, route) in parts.chain(whole) {
         let Some(server) = all.iter().find(|one| *one.name == route.to.component) else {

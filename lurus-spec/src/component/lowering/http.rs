@@ -28,14 +28,14 @@ impl Lowering<'_> {
         let metrics = declarations.flat_map(|(_, declaration)| &declaration.metrics);
         let public = metrics.filter(|metrics| {
             // A route with this very path publishes them on purpose.
-            let is_meant = site.routes.iter().any(|route| route.path == metrics.path);
-            let answering = self.destination(site, metrics.path);
-            let group = answering.and_then(|endpoint| self.endpoint(endpoint)?.group());
-            !is_meant && group == Some((&metrics.group, &metrics.port))
+            let is_meant = site.prefix_routes().any(|route| route.path == metrics.path);
+            let answering = self.destinations(site, metrics.path).into_iter();
+            let mut groups = answering.filter_map(|endpoint| self.endpoint(endpoint)?.group());
+            !is_meant && groups.any(|group| group == (&metrics.group, &metrics.port))
         });
         let public = public.map(|metrics| metrics.path.trim_end_matches('/').to_owned());
         let own = site.denied.iter().cloned().map(DeniedPath::Prefix);
-        let behind = site.routes.iter().flat_map(|route| {
+        let behind = site.prefix_routes().flat_map(|route| {
             let further = self.proxy(&route.to).into_iter();
             let denied = further.flat_map(|proxy| self.denied_paths(proxy));
             denied.filter_map(|(DeniedPath::Exact(path) | DeniedPath::Prefix(path))| {
@@ -86,11 +86,13 @@ impl Lowering<'_> {
         })
     }
 
-    fn destination<'s>(&'s self, site: &'s HttpSite, path: &str) -> Option<&'s EndpointRef> {
-        let to = &site.route(path)?.to;
-        match self.proxy(to) {
-            Some(proxy) => self.destination(proxy, path),
-            None => Some(to),
-        }
+    /// The endpoints that may answer a request.
+    fn destinations<'s>(&'s self, site: &'s HttpSite, path: &str) -> Vec<&'s EndpointRef> {
+        let routes = site.candidates(path).into_iter();
+        let each = routes.flat_map(|route| match self.proxy(&route.to) {
+            Some(proxy) => self.destinations(proxy, path),
+            None => vec![&route.to],
+        });
+        each.collect()
     }
 }

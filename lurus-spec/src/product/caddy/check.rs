@@ -127,7 +127,7 @@ fn once(view: &View<'_>, report: &mut Report) {
         balancer::once(
             &ONCE,
             caddy.routes(),
-            |route| route.path.as_str().to_ascii_lowercase(),
+            |route| route.paths().to_ascii_lowercase(),
             |route| format!("{} of `{name}`", route.path),
             report,
         );

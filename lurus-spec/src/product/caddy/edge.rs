@@ -37,7 +37,7 @@ edge itself, with `.domain(…)`. Behind Nginx, set them on Nginx, and route gRP
 
 `.behind(…)` needs Caddy 2.8 or later, and with `.open_to(…)` the firewall has to admit the proxies. A name is either
 served or redirected, and a redirect has to end. Current releases of Caddy drop request headers with an underscore in
-their name, even if Nginx passes them on. Only Nginx has routes with `.assets()`, `.basic_auth(…)` or `.directive(…)`."#,
+their name, even if Nginx passes them on. Only Nginx has `Route::matching(…)`, and routes with `.assets()`, `.basic_auth(…)` or `.directive(…)`."#,
     source: "Caddy, global options: trusted_proxies_strict, listener_wrappers; seen with Caddy 2.6.2 and 2.11.4",
     check: Check::Described(options),
 };
@@ -65,6 +65,14 @@ fn options(view: &View<'_>, report: &mut Report) {
                     .error("Caddy asks for no password")
                     .primary(login.origin.clone(), "would have no effect")
                     .help("move it to a route of an Nginx"),
+            );
+        }
+        for route in caddy.routes().filter(|route| !route.is_prefix()) {
+            report.push(
+                OPTIONS
+                    .error("Caddy has no routes by regular expression")
+                    .primary(route.origin.clone(), "has a regular expression")
+                    .help("move it to an Nginx, or write a `Route::new(…)` for each prefix"),
             );
         }
         for route in caddy.routes().filter(|route| route.assets) {

@@ -48,9 +48,14 @@ fn sessions(view: &View<'_>, report: &mut Report) {
                 continue;
             };
             let title = format!("the instances of `{}` do not share logins", pages.component);
+            let constructor = if route.pattern.is_some() {
+                "matching"
+            } else {
+                "new"
+            };
             let help = format!(
-                "write `Route::new({:?}, …).sticky()`, or run one instance",
-                route.path
+                "write `Route::{constructor}({:?}, …).sticky()`, or run one instance",
+                route.paths()
             );
             let why = "sends a user's requests to any of them";
             report.push(

@@ -30,6 +30,8 @@ pub(crate) const RULES: &[Rule] = &[
     super::logs::HARMLESS,
     super::directives::protection::EFFECTIVE,
     super::acme::ISSUABLE,
+    super::patterns::GUARDED,
+    super::directives::upstreams::EXISTS,
 ];
 
 const HTTP: Rule = Rule {
@@ -231,7 +233,7 @@ fn handed<'v>(view: &'v View<'_>) -> impl Iterator<Item = Handed<'v>> {
         routes.map(move |route| Handed {
             route,
             beside: host.value.routes.iter().collect(),
-            requests: format!("{}{}", host.value.name, route.path),
+            requests: format!("{}{}", host.value.name, route.paths()),
             balancer: &nginx.meta.name.value,
             waits: nginx.patience(route),
         })
@@ -271,8 +273,8 @@ fn once(view: &View<'_>, report: &mut Report) {
             balancer::once(
                 &ONCE,
                 host.value.routes.iter(),
-                |route| route.path.to_string(),
-                |route| format!("{name}{}", route.path),
+                |route| route.paths(),
+                |route| format!("{name}{}", route.paths()),
                 report,
             );
         }

@@ -5,6 +5,7 @@ pub(super) mod location;
 pub(super) mod protection;
 pub(super) mod repeats;
 pub(super) mod routing;
+pub(super) mod upstreams;
 
 #[cfg(test)]
 mod tests;

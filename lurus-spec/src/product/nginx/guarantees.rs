@@ -42,7 +42,11 @@ pub(super) fn describe(nginx: &Nginx, details: &mut Details) {
                 .iter()
                 .filter(|one| opens(one))
             {
-                site.allows(&format!("{} on route {}", as_fact(statement), route.path));
+                site.allows(&format!(
+                    "{} on route {}",
+                    as_fact(statement),
+                    route.paths()
+                ));
             }
         }
     }

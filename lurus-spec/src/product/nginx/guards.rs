@@ -75,10 +75,12 @@ impl<'a> Guards<'a> {
         }
         // The service that checks logins also has the login page.
         let checks_logins = |(asked, guarded): &(&str, &EndpointRef)| {
-            let routes = host.routes.iter();
+            let routes = host.prefix_routes();
             let matching = routes.filter(|one| asked.starts_with(one.path.as_str()));
             let answering = matching.max_by_key(|one| one.path.as_str().len());
-            route.to != **guarded && answering.is_some_and(|one| one.path == route.path)
+            route.is_prefix()
+                && route.to != **guarded
+                && answering.is_some_and(|one| one.path == route.path)
         };
         if let Some((asked, _)) = self.auth_request.filter(|one| !checks_logins(one))
             && !has("auth_request")

@@ -3,8 +3,8 @@
 use crate::model::Setting;
 use crate::product::common::http::literals::escaped;
 use crate::product::nginx::access::Proxies;
-use crate::product::nginx::policy::{Guarded, USERS};
-use crate::product::nginx::{Nginx, VirtualHost};
+use crate::product::nginx::policy::{Policy, USERS};
+use crate::product::nginx::{Nginx, Route, VirtualHost};
 
 /// A service would take the edge's login for one of its own.
 pub(super) const NO_LOGIN: &str = "proxy_set_header Authorization \"\";";
@@ -58,16 +58,29 @@ pub(super) fn of_maintenance_page() -> [String; 2] {
         .map(|header| format!("add_header {header} always;"))
 }
 
-pub(super) fn of_route(host: &VirtualHost, one: &Guarded<'_>) -> Vec<String> {
-    let mut lines = one.generated.clone();
-    if let Some(user) = &one.route.login {
-        lines.push(format!("auth_basic \"{}\";", host.name));
-        lines.push(format!("auth_basic_user_file {USERS}{};", user.value));
-    }
-    if one.policy.password().is_some() {
-        if one.route.is_grpc() {
+/// The statements of a route's own `.basic_auth(…)`.
+pub(super) fn login(host: &VirtualHost, route: &Route) -> Vec<String> {
+    let lines = route.login.iter().flat_map(|user| {
+        [
+            format!("auth_basic \"{}\";", host.name),
+            format!("auth_basic_user_file {USERS}{};", user.value),
+        ]
+    });
+    lines.collect()
+}
+
+/// `guards` are the statements that give it the rules `policy`, beside its own.
+pub(super) fn of_route(
+    host: &VirtualHost,
+    route: &Route,
+    guards: &[String],
+    policy: &Policy,
+) -> Vec<String> {
+    let mut lines = [guards, &login(host, route)[..]].concat();
+    if policy.password().is_some() {
+        if route.is_grpc() {
             lines.push(NO_LOGIN.replace("proxy", "grpc"));
-        } else if host.login.is_none() || one.route.login.is_some() {
+        } else if host.login.is_none() || route.login.is_some() {
             lines.push(NO_LOGIN.to_owned());
         }
     }

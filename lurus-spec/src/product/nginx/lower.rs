@@ -17,10 +17,10 @@ use crate::product::nginx::access::Proxies;
 use crate::product::nginx::directives::inheritance::Block;
 use crate::product::nginx::directives::location;
 use crate::product::nginx::draining::is_checked_through;
-use crate::product::nginx::policy::Routes;
+use crate::product::nginx::policy::{Policy, Routes};
 use crate::product::nginx::{
     EXPORTER_MEMORY, HTTP, HTTPS, METRICS, Nginx, Route, STATUS, VirtualHost, acme, bare_path,
-    directives, headers, spellings,
+    directives, headers, patterns, spellings,
 };
 use crate::template;
 use crate::words::Words;
@@ -149,9 +149,14 @@ pub(super) struct Host {
 /// A route of a domain name.
 #[derive(Debug, Default, Serialize)]
 pub(super) struct Location {
-    pub(super) path: String,
-    /// Its path without the final slash, if it takes that too.
+    /// Its prefix, or `~` and a regular expression in quotes.
+    pub(super) paths: String,
+    /// Its prefix without the final slash, if it takes that too.
     pub(super) bare: Option<String>,
+    /// The bare paths that may arrive with a slash added. The service gets them as they came.
+    pub(super) restored: Vec<String>,
+    /// The pattern of the requests that it refuses. Empty if there are none.
+    pub(super) refused: String,
     pub(super) upstream: String,
     pub(super) timeout: String,
     pub(super) streaming: bool,
@@ -300,7 +305,7 @@ pub(super) fn client_access(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<Clien
     let hosts = nginx.virtual_hosts.iter().map(|host| &host.value);
     let hosts = hosts.filter(|host| host.logins().next().is_none() && host.maintenance.is_none());
     let routes = hosts.flat_map(|host| {
-        let routes = host.routes.iter().filter(|route| !route.is_grpc());
+        let routes = host.prefix_routes().filter(|route| !route.is_grpc());
         routes.filter_map(|route| {
             let answering = lowering.answering(&route.to, route.path.as_str())?;
             let (group, port) = lowering.entry(answering)?;
@@ -496,7 +501,7 @@ fn upstreams(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<Upstream> {
     all
 }
 
-fn asset_upstream(endpoint: &EndpointRef) -> String {
+pub(super) fn asset_upstream(endpoint: &EndpointRef) -> String {
     format!("{}.assets", upstream(endpoint))
 }
 
@@ -561,7 +566,7 @@ pub(super) fn upstream(endpoint: &EndpointRef) -> String {
 }
 
 /// The upstream of an endpoint for the requests that it forwards to one service.
-fn upstream_of(endpoint: &EndpointRef, service: &EndpointRef) -> String {
+pub(super) fn upstream_of(endpoint: &EndpointRef, service: &EndpointRef) -> String {
     format!("{}.{}", upstream(endpoint), upstream(service))
 }
 
@@ -629,21 +634,24 @@ fn virtual_host(nginx: &Nginx, host: &VirtualHost, http: &Block, lowering: &Lowe
         &host.directives,
         &denied,
     );
-    let directives = |route: &Route| {
-        let mut generated = headers::of_route(host, routes.get(route));
+    let directives = |route: &Route, guards: &[String], policy: &Policy| {
+        let mut generated = headers::of_route(host, route, guards, policy);
         if route.is_grpc() {
             generated.extend(headers::of_grpc(&proxies));
             generated.extend(headers::untrusted(nginx, &proxies, "grpc"));
         }
-        let generated = super::tokens::sent(generated, nginx, host, route, lowering);
+        let generated = super::tokens::sent(generated, route, policy, lowering);
         server
             .inner(nginx, &generated, &route.directives, &denied)
             .lines
     };
-    let location = |route: &Route| Location {
-        directives: directives(route),
-        path: route.path.to_string(),
-        bare: bare_path::of(host, route).map(str::to_owned),
+    let bare = |route: &Route| bare_path::of(host, route).map(str::to_owned);
+    let location = |route: &Route, paths, directives| Location {
+        paths,
+        directives,
+        bare: bare(route),
+        restored: Vec::from_iter(bare(route)),
+        refused: String::new(),
         upstream: match choice(&route.to, lowering) {
             _ if route.assets => asset_upstream(&route.to),
             Some(choice) => format!("${}", choice.variable),
@@ -654,6 +662,27 @@ fn virtual_host(nginx: &Nginx, host: &VirtualHost, http: &Block, lowering: &Lowe
         unbuffered: route.unbuffered,
         grpc: route.is_grpc(),
         assets: route.assets,
+    };
+    let locations = |route: &Route| {
+        let Some(pattern) = &route.pattern else {
+            let own = routes.get(route);
+            let lines = directives(route, &own.generated, &own.policy);
+            return vec![location(route, route.path.to_string(), lines)];
+        };
+        let matched = host.prefix_routes().filter(|other| {
+            let mut beginnings = pattern.beginnings.iter();
+            beginnings.any(|own| other.path.as_str().starts_with(own))
+        });
+        let restored = Vec::from_iter(matched.filter_map(&bare));
+        let blocks = patterns::blocks(nginx, &routes, route, pattern, |overlap| {
+            directives(route, &overlap.guards, &overlap.policy)
+        });
+        let each = blocks.into_iter().map(|(paths, lines)| Location {
+            restored: restored.clone(),
+            refused: spelling::double_slash(),
+            ..location(route, paths, lines)
+        });
+        each.collect()
     };
     // The port that the client used leads only to this Nginx.
     let redirect = host
@@ -688,7 +717,7 @@ fn virtual_host(nginx: &Nginx, host: &VirtualHost, http: &Block, lowering: &Lowe
             .join(" "),
         certificate: format!("{folder}/{chain}"),
         key: format!("{folder}/{key}"),
-        routes: host.routes.iter().map(location).collect(),
+        routes: host.routes.iter().flat_map(locations).collect(),
     }
 }
 

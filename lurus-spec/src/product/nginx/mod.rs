@@ -18,6 +18,7 @@ mod logs;
 mod lower;
 mod observe;
 mod operations;
+mod patterns;
 mod policy;
 mod serving;
 mod sizes;
@@ -45,6 +46,7 @@ use crate::product::common::probe;
 use crate::report::Origin;
 use crate::words::Words;
 
+pub use crate::component::RoutePattern;
 pub use crate::product::common::http::literals::{
     HeaderName, HeaderValue, LoginName, NginxDirective, Page,
 };
@@ -370,7 +372,7 @@ impl Nginx {
     }
 
     /// Whom the routes of each virtual host admit, in the order of the description.
-    pub(in crate::product) fn route_access(&self) -> impl Iterator<Item = Vec<RouteAccess>> {
+    pub(in crate::product) fn route_access(&self) -> impl Iterator<Item = Vec<Vec<RouteAccess>>> {
         let hosts = self.virtual_hosts.iter();
         hosts.map(|host| policy::Routes::of(self, &host.value).access())
     }

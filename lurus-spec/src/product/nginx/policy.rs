@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use super::directives::location::Location;
 use super::directives::statements;
 use super::guards::{self, Guards};
-use super::{LoginName, Nginx, Route, VirtualHost, bare_path};
+use super::{LoginName, Nginx, Route, VirtualHost, bare_path, patterns};
 use crate::guarantees::{Addresses, Admission, Clients};
 use crate::model::Setting;
 use crate::product::common::http::nginx_syntax::Statement;
@@ -123,6 +123,12 @@ impl Policy {
         all
     }
 
+    pub(super) fn has_login_or_list(&self) -> bool {
+        let is_anybody =
+            |clients: &Clients| clients.from.is_unlimited() && clients.with == self.conditions;
+        !self.clients().iter().any(is_anybody)
+    }
+
     /// Whether it admits everybody that another one admits.
     pub(super) fn admits_all_of(&self, other: &Self) -> bool {
         self == other || {
@@ -178,6 +184,8 @@ pub(super) fn as_fact(statement: &Statement<'_>) -> String {
 /// Whom a route admits, for the rules that compare sites.
 pub(in crate::product) struct RouteAccess {
     policy: Policy,
+    /// For a regular expression, the route by prefix whose requests this is about. Empty if they have none.
+    pub(in crate::product) taken_from: String,
     /// Whether it has just the rules of its virtual host.
     pub(in crate::product) is_site_wide: bool,
     /// Whether the route itself says who gets in.
@@ -189,16 +197,14 @@ impl RouteAccess {
     pub(in crate::product) fn open(is_public: bool) -> Self {
         Self {
             policy: Policy::default(),
+            taken_from: String::new(),
             is_site_wide: true,
             is_stated: is_public,
         }
     }
 
     pub(in crate::product) fn has_login_or_list(&self) -> bool {
-        let conditions = &self.policy.conditions;
-        let is_anybody =
-            |clients: &Clients| clients.from.is_unlimited() && clients.with == *conditions;
-        !self.policy.clients().iter().any(is_anybody)
+        self.policy.has_login_or_list()
     }
 
     pub(in crate::product) fn is_guarded(&self) -> bool {
@@ -223,9 +229,9 @@ pub(super) struct Guarded<'a> {
     pub(super) parent: Option<usize>,
 }
 
-/// The routes of a virtual host, each after those from which it takes requests.
+/// The routes by prefix of a virtual host, each after those from which it takes requests.
 pub(super) struct Routes<'a> {
-    host: &'a VirtualHost,
+    pub(super) host: &'a VirtualHost,
     pub(super) site: Policy,
     pub(super) all: Vec<Guarded<'a>>,
 }
@@ -233,7 +239,7 @@ pub(super) struct Routes<'a> {
 impl<'a> Routes<'a> {
     pub(super) fn of(nginx: &Nginx, host: &'a VirtualHost) -> Self {
         let site = Policy::of_site(nginx, host);
-        let mut routes = Vec::from_iter(&host.routes);
+        let mut routes = Vec::from_iter(host.prefix_routes());
         routes.sort_by_key(|route| &route.path);
         let mut all: Vec<Guarded<'a>> = Vec::new();
         for route in routes {
@@ -268,7 +274,26 @@ impl<'a> Routes<'a> {
         one.parent.map(|at| &self.all[at])
     }
 
-    /// A route of its virtual host.
+    /// The rules of a route. A regular expression may have several.
+    pub(super) fn policies(&self, route: &Route) -> Vec<Policy> {
+        if route.is_prefix() {
+            return vec![self.get(route).policy.clone()];
+        }
+        let overlaps = patterns::overlaps(self, route).into_iter();
+        overlaps.map(|one| one.policy).collect()
+    }
+
+    /// The guards that a route hands down to another, and the rules that follow from them.
+    pub(super) fn below(&self, shorter: &Guarded<'_>, route: &Route) -> (Vec<String>, Policy) {
+        let guards = shorter.handed_down.for_route(self.host, route);
+        let policy = Policy {
+            conditions: shorter.policy.conditions.clone(),
+            ..self.site.after(&guards)
+        };
+        (guards, policy)
+    }
+
+    /// A route by prefix of its virtual host.
     pub(super) fn get(&self, route: &Route) -> &Guarded<'a> {
         &self.all[self.all.partition_point(|one| one.route.path < route.path)]
     }
@@ -279,20 +304,33 @@ impl<'a> Routes<'a> {
         !one.route.public && !one.policy.admits_all_of(&alone)
     }
 
-    /// In the order of the description.
-    pub(super) fn access(&self) -> Vec<RouteAccess> {
-        let each = self.host.routes.iter().map(|route| {
+    /// In the order of the description. A regular expression has one for each route whose requests it may take.
+    pub(super) fn access(&self) -> Vec<Vec<RouteAccess>> {
+        let is_stated = |route: &Route| {
             let own = statements(&route.directives);
             let names = ["auth_basic", "auth_request"];
-            let policy = &self.get(route).policy;
-            RouteAccess {
-                is_site_wide: *policy == self.site,
-                is_stated: route.public
-                    || route.login.is_some()
-                    || is_closed(&list(&own))
-                    || own.iter().any(|one| names.contains(&one.name())),
-                policy: policy.clone(),
+            route.public
+                || route.login.is_some()
+                || is_closed(&list(&own))
+                || own.iter().any(|one| names.contains(&one.name()))
+        };
+        let access = |policy: Policy, taken_from: &str, is_stated| RouteAccess {
+            is_site_wide: policy == self.site,
+            is_stated,
+            taken_from: taken_from.to_owned(),
+            policy,
+        };
+        let each = self.host.routes.iter().map(|route| {
+            if route.is_prefix() {
+                return vec![access(self.get(route).policy.clone(), "", is_stated(route))];
             }
+            let overlaps = patterns::overlaps(self, route).into_iter();
+            let each = overlaps.map(|one| {
+                let is_stated = route.public || one.from.is_some_and(|from| is_stated(from.route));
+                let prefix = one.prefix();
+                access(one.policy, prefix, is_stated)
+            });
+            each.collect()
         });
         each.collect()
     }
@@ -343,11 +381,32 @@ impl<'a> Routes<'a> {
                 });
             }
         }
+        for route in &self.host.routes {
+            all.extend(self.beside_prefixes(route));
+        }
         Self::add_locations(&self.site, &statements(&self.host.directives), &mut all);
         for one in &self.all {
             Self::add_locations(&one.policy, &statements(&one.route.directives), &mut all);
         }
         all
+    }
+
+    /// Who may request the paths that only a regular expression has a route for. It stands for all paths with its beginning.
+    fn beside_prefixes(&self, route: &Route) -> Vec<Admission> {
+        let overlaps = patterns::overlaps(self, route);
+        if overlaps.iter().all(|one| one.from.is_some()) {
+            return Vec::new();
+        }
+        let routed = self.all.iter().filter(|one| {
+            one.parent.is_none() && one.route.path.as_str().starts_with(route.path.as_str())
+        });
+        let except = Vec::from_iter(routed.flat_map(|one| self.patterns(one.route)));
+        let each = self.site.clients().into_iter().map(|clients| Admission {
+            clients,
+            to: vec![format!("{}*", route.path)],
+            except: except.clone(),
+        });
+        each.collect()
     }
 
     /// The author's own locations that pass requests on. Their patterns are not evaluated, so each stands for itself.

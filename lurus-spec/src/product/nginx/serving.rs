@@ -4,7 +4,7 @@ use crate::component::Lowering;
 use crate::plan::{Body, ClientProbe, ConfigFile, Cost, KernelSetting, Text, Workload, checked};
 use crate::product::common::http::balancer::{destinations, leaves_host, retransmissions};
 use crate::product::nginx::access::Proxies;
-use crate::product::nginx::policy::{Routes, USERS};
+use crate::product::nginx::policy::{Policy, Routes, USERS};
 use crate::product::nginx::sizes::ON_DISK;
 use crate::product::nginx::{HTTPS, Nginx, Route, VirtualHost, directives, draining};
 
@@ -68,7 +68,7 @@ fn keepalive_timers() -> [KernelSetting; 3] {
 /// The route through which a site is probed.
 fn shortest(host: &VirtualHost) -> Option<&Route> {
     let routes = host.routes.iter().filter(|route| !route.is_grpc());
-    routes.min_by_key(|route| route.path.as_str().len())
+    routes.min_by_key(|route| (!route.is_prefix(), route.path.as_str().len()))
 }
 
 /// The path with which a site is probed, and a regular expression for the statuses that pass.
@@ -135,8 +135,8 @@ pub(super) fn probes(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<ClientProbe>
             continue;
         };
         let url = format!("https://{}{path}", host.name);
-        let routes = Routes::of(nginx, host);
-        let password = shortest(host).and_then(|route| routes.get(route).policy.password());
+        let policy = shortest(host).and_then(|route| Routes::of(nginx, host).policies(route).pop());
+        let password = policy.as_ref().and_then(Policy::password);
         let user = password.and_then(|file| file.strip_prefix(USERS));
         let user = user.unwrap_or_default();
         for member in lowering.members(name) {

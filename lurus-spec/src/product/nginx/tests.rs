@@ -23,6 +23,7 @@ fn the_template_reads_what_it_is_given() {
     };
     let host = Host {
         routes: vec![Location {
+            restored: vec![String::new()],
             directives: vec![String::new()],
             ..Location::default()
         }],

@@ -7,29 +7,33 @@ use std::collections::BTreeMap;
 use crate::component::Lowering;
 use crate::literal::{EnvName, SecretName};
 use crate::plan::{Symbol, Text, checked};
-use crate::product::nginx::policy::Routes;
-use crate::product::nginx::{Nginx, Route, VirtualHost};
+use crate::product::nginx::policy::{Policy, Routes};
+use crate::product::nginx::{Nginx, Route};
 
 const HEADER: &str = "proxy_set_header Authorization ";
 
 /// The token that the edge sends for the visitors of a route.
-fn of_route<'a>(
-    nginx: &Nginx,
-    host: &VirtualHost,
-    route: &Route,
-    lowering: &Lowering<'a>,
-) -> Option<&'a SecretName> {
+fn of_route<'a>(route: &Route, policy: &Policy, lowering: &Lowering<'a>) -> Option<&'a SecretName> {
     let token = lowering.token(lowering.entry(&route.to)?.0)?;
-    let logins = Routes::of(nginx, host).get(route).policy.logins();
-    (!logins.is_empty()).then_some(token)
+    (!policy.logins().is_empty()).then_some(token)
 }
 
 /// The variables from which `nginx.sh` writes the files in `/tmp/tokens`.
 pub(super) fn variables(nginx: &Nginx, lowering: &Lowering<'_>) -> BTreeMap<EnvName, Text> {
     let hosts = nginx.virtual_hosts.iter().map(|set| &set.value);
-    let routes = hosts.flat_map(|host| host.routes.iter().map(move |route| (host, route)));
-    let tokens = routes.filter_map(|(host, route)| of_route(nginx, host, route, lowering));
-    let variables = tokens.map(|token| {
+    let mut tokens = Vec::new();
+    for host in hosts {
+        let routes = Routes::of(nginx, host);
+        for route in &host.routes {
+            let policies = routes.policies(route);
+            tokens.extend(
+                policies
+                    .iter()
+                    .filter_map(|policy| of_route(route, policy, lowering)),
+            );
+        }
+    }
+    let variables = tokens.into_iter().map(|token| {
         let name = checked(&format!("UPSTREAM_TOKEN_{}", token.env_name()));
         (name, Symbol::Secret(token.clone()).into())
     });
@@ -39,12 +43,11 @@ pub(super) fn variables(nginx: &Nginx, lowering: &Lowering<'_>) -> BTreeMap<EnvN
 /// The generated statements of a route, with those that send its token.
 pub(super) fn sent(
     mut lines: Vec<String>,
-    nginx: &Nginx,
-    host: &VirtualHost,
     route: &Route,
+    policy: &Policy,
     lowering: &Lowering<'_>,
 ) -> Vec<String> {
-    if let Some(token) = of_route(nginx, host, route, lowering) {
+    if let Some(token) = of_route(route, policy, lowering) {
         lines.retain(|line| !line.starts_with(HEADER));
         lines.extend([
             "set $upstream_login \"\";".to_owned(),

@@ -49,6 +49,9 @@ fn exposed(view: &View<'_>, report: &mut Report) {
                 continue;
             };
             let login = match one.proxy.kind() {
+                "nginx" if route.pattern.is_some() => {
+                    "add `.basic_auth(\"team\")` to its virtual host"
+                }
                 "nginx" => "add `.basic_auth(\"team\")` to its route",
                 _ => "serve it by an `Nginx` with `.basic_auth(\"team\")`",
             };

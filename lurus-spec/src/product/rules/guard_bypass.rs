@@ -49,9 +49,10 @@ fn second_name(view: &View<'_>, report: &mut Report) {
             .filter(|path| begins(path, guard.path));
         for path in std::iter::once(guard.path).chain(below) {
             let guarded = format!("{}{}", guard.path, &path[guard.path.len()..]);
-            let Some(service) = guard.service(&guarded, &inner) else {
+            let services = guard.services(&guarded, &inner);
+            if services.is_empty() {
                 continue;
-            };
+            }
             for (at, other) in sites.iter().enumerate() {
                 let is_same = std::ptr::eq(other, guard.site) && guarded == path;
                 let is_internal =
@@ -59,12 +60,14 @@ fn second_name(view: &View<'_>, report: &mut Report) {
                 if is_same || is_internal || other.site.name.is_none() || other.denies(path) {
                     continue;
                 }
-                if let Some((route, access)) = other.route(path)
-                    && answering(&route.to, path, &inner) == Some(service)
-                    && !guard.is_kept_by(route, access)
-                    && reported.insert((at, &route.path, guard.path))
-                {
-                    report.push(guard.finding(other, route, path, service));
+                for (route, access) in other.candidates(path) {
+                    if let Some(service) = answering(&route.to, path, &inner)
+                        && services.contains(&service)
+                        && !guard.is_kept_by(route, access)
+                        && reported.insert((at, route.paths(), guard.path))
+                    {
+                        report.push(guard.finding(other, route, path, service));
+                    }
                 }
             }
         }
@@ -82,11 +85,16 @@ fn guards<'a>(site: &'a Published<'a>, inner: &[&'a Published<'a>]) -> Vec<Guard
     let guarded = site.routes().filter(|(route, access)| {
         access.is_guarded() && !(access.is_site_wide && has_whole_service(route))
     });
-    let guarded = guarded.map(|both| (both.0.path.as_str(), Some(both)));
+    let guarded = guarded.map(|both| (beginning(both.0, both.1), Some(both)));
     let denied = site.site.denied.iter().map(|path| (path.as_str(), None));
     let all = guarded.chain(denied);
     all.map(|(path, route)| Guard { site, path, route })
         .collect()
+}
+
+/// The beginning of the paths to which these rules of a route apply.
+fn beginning<'a>(route: &'a HttpRoute, access: &'a RouteAccess) -> &'a str {
+    std::cmp::max_by_key(&route.path, &access.taken_from, |path| path.len())
 }
 
 /// The endpoint that answers a request behind any further proxies; `None` if one of them refuses it.
@@ -107,15 +115,17 @@ fn answering<'a>(
 }
 
 impl<'a> Guard<'a> {
-    /// The service whose path this guards; `None` if a longer route decides about it.
-    fn service(&self, path: &str, inner: &[&'a Published<'a>]) -> Option<&'a EndpointRef> {
-        let (route, _) = self.site.route(path)?;
-        let is_own = self.route.is_none_or(|(own, _)| own.path == route.path);
-        answering(&route.to, path, inner).filter(|_| is_own)
+    /// The services whose path this guards; none if a longer route decides about it.
+    fn services(&self, path: &str, inner: &[&'a Published<'a>]) -> Vec<&'a EndpointRef> {
+        let routes = self.site.candidates(path).into_iter();
+        let own = routes
+            .filter(|(_, access)| self.route.is_none_or(|(_, own)| std::ptr::eq(own, *access)));
+        own.filter_map(|(route, _)| answering(&route.to, path, inner))
+            .collect()
     }
 
     fn is_kept_by(&self, route: &HttpRoute, access: &RouteAccess) -> bool {
-        let is_about_it = begins(&format!("{}/", route.path), self.path);
+        let is_about_it = begins(&format!("{}/", beginning(route, access)), self.path);
         (is_about_it && access.is_stated)
             || match self.route {
                 Some((_, own)) => own.admits_all_of(access),

@@ -9,7 +9,7 @@ pub(super) struct Published<'v> {
     pub(super) proxy: &'v dyn Component,
     pub(super) site: HttpSite,
     /// In the order of the site's routes.
-    access: Vec<RouteAccess>,
+    access: Vec<Vec<RouteAccess>>,
     /// Whether the firewall admits only some networks to it, and no CDN.
     pub(super) is_private: bool,
 }
@@ -24,7 +24,7 @@ impl<'v> Published<'v> {
                 let open = site
                     .routes
                     .iter()
-                    .map(|one| RouteAccess::open(one.is_public));
+                    .map(|one| vec![RouteAccess::open(one.is_public)]);
                 all.push(Self {
                     proxy: *proxy,
                     access: guarded.next().unwrap_or_else(|| open.collect()),
@@ -36,15 +36,28 @@ impl<'v> Published<'v> {
         all
     }
 
+    /// A route by regular expression comes once for each route whose requests it may take.
     pub(super) fn routes(&self) -> impl Iterator<Item = (&HttpRoute, &RouteAccess)> {
-        self.site.routes.iter().zip(&self.access)
+        let routes = self.site.routes.iter().zip(&self.access);
+        routes.flat_map(|(route, all)| all.iter().map(move |access| (route, access)))
     }
 
-    /// The route that gets a request.
+    /// The route that gets a request, unless a regular expression takes it.
     pub(super) fn route(&self, path: &str) -> Option<(&HttpRoute, &RouteAccess)> {
-        let routes = self.routes();
+        let routes = self.routes().filter(|(route, _)| route.pattern.is_none());
         let matching = routes.filter(|(route, _)| path.starts_with(&route.path));
         matching.max_by_key(|(route, _)| route.path.len())
+    }
+
+    /// That route, and those whose regular expression may take requests under this path from it.
+    pub(super) fn candidates(&self, path: &str) -> Vec<(&HttpRoute, &RouteAccess)> {
+        let by_prefix = self.route(path);
+        let prefix = by_prefix.map_or("", |(route, _)| &route.path);
+        let patterns = self.routes().filter(|(route, access)| {
+            access.taken_from == prefix
+                && route.pattern.as_ref().is_some_and(|it| it.overlaps(path))
+        });
+        by_prefix.into_iter().chain(patterns).collect()
     }
 
     pub(super) fn denies(&self, path: &str) -> bool {

@@ -31,6 +31,8 @@ const RULES: [&[&str]; 5] = [
     &["satisfy any;", "satisfy all;"],
     &[PUBLIC],
 ];
+/// A site has one of these, which changes nothing about who gets in. The first stands for none.
+const PATTERNS: [&str; 6] = ["", "^/", "^/.*x$", "^/a/?$", "^/a/(b|x)", "(?i)^/[ac]/."];
 const PUBLIC: &str = "public";
 const AUTH: &str =
     "location = /auth { internal; if ($http_x_token != yes) { return 401; } return 204; }";
@@ -61,6 +63,7 @@ type Rules = [Option<&'static str>; 5];
 struct Site {
     blocks: BTreeMap<&'static str, Rules>,
     denied: &'static str,
+    pattern: &'static str,
 }
 
 impl Site {
@@ -105,6 +108,9 @@ impl Site {
                 let route = rules[4].iter().fold(route, |route, _| route.public());
                 host = host.with(directives.into_iter().fold(route, Route::directive));
             }
+        }
+        if !self.pattern.is_empty() {
+            host = host.with(Route::matching(self.pattern, web.clone()));
         }
         match self.denied {
             "" => host,
@@ -261,6 +267,7 @@ fn an_edit_weakens_exactly_if_nginx_lets_somebody_new_in() {
         let plain = Site {
             blocks: [("/", Rules::default())].into(),
             denied: "",
+            pattern: "",
         };
         let edge_lists = [
             [None; 2],
@@ -268,7 +275,8 @@ fn an_edit_weakens_exactly_if_nginx_lets_somebody_new_in() {
             [Some(LISTS[1]), None],
         ][seed as usize % 3];
         let mut before = vec![plain; SITES];
-        for site in &mut before {
+        for (site, pattern) in before.iter_mut().zip(PATTERNS.into_iter().cycle()) {
+            site.pattern = pattern;
             (0..=below(10)).for_each(|_| site.try_edit(edge_lists, &mut below));
         }
         let mut after = before.clone();

@@ -72,6 +72,7 @@ fn sites(all: &mut Vec<Case>) {
     flags! { of; streaming unbuffered sticky assets public }
     calls! { of, v; TIMES => timeout(v), NAMES => basic_auth(v), DIRECTIVES => directive(v), }
     calls! { of, v, Route;
+        "^/a/.*x$|^/b/[0-9]+" => matching(v, web().reference().http()),
         NAMES => new("/api", Service::named(v).http()),
         NAMES => new("/api", web().reference().port(v)),
     }

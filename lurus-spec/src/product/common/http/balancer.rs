@@ -49,8 +49,8 @@ pub(in crate::product) fn bare_path<'r, 'o>(
     mut routes: impl Iterator<Item = &'o Route>,
 ) -> Option<&'r str> {
     let bare = route.path.as_str().strip_suffix('/')?;
-    let is_free = !routes.any(|other| other.path.as_str() == bare);
-    (is_free && !bare.is_empty() && !route.is_grpc()).then_some(bare)
+    let is_free = !routes.any(|other| other.is_prefix() && other.path.as_str() == bare);
+    (route.is_prefix() && is_free && !bare.is_empty() && !route.is_grpc()).then_some(bare)
 }
 
 /// Whether an instance of a balancer sends the requests for an endpoint to another host.

@@ -5,7 +5,9 @@
 
 use std::fmt;
 
-use crate::component::{Endpoint, EndpointRef, HandedOn, HttpRoute, HttpSite};
+use crate::component::{
+    Endpoint, EndpointRef, HandedOn, HttpRoute, HttpSite, PathPattern, RoutePattern,
+};
 use crate::literal::{DomainName, Duration, Input, LiteralError, literal};
 use crate::model::leaves::{Leaves, Nested};
 use crate::model::{CertificateName, Refused, Setting, accept, accept_meant};
@@ -28,6 +30,9 @@ literal! {
 
 fn check_route_path(text: &str) -> Result<(), LiteralError> {
     let refuse = |why: &str| Err(LiteralError::not_a("the path of a route", text, why));
+    if text.starts_with(['~', '^']) {
+        return refuse("for a regular expression, write `.with(Route::matching(r\"^/…\", …))`");
+    }
     let Some(rest) = text.strip_prefix('/') else {
         return refuse("it does not begin with `/`; write one such as `/v1/`");
     };
@@ -94,7 +99,10 @@ pub struct VirtualHost {
 /// A route to a port named `grpc` forwards gRPC: `Route::new("/shop.Orders/", api.port("grpc"))`.
 #[derive(Clone, Debug)]
 pub struct Route {
+    /// The beginning of all its paths.
     pub(in crate::product) path: RoutePath,
+    /// With this, it takes only the paths that match.
+    pub(in crate::product) pattern: Option<PathPattern>,
     pub(in crate::product) to: EndpointRef,
     pub(in crate::product) streaming: bool,
     pub(in crate::product) unbuffered: bool,
@@ -262,6 +270,7 @@ impl Route {
         let path = accept_meant(&mut refused, "route", path.into(), origin.clone());
         Self {
             path: path.unwrap_or_else(|| checked("/")),
+            pattern: None,
             to: to.into(),
             streaming: false,
             unbuffered: false,
@@ -273,6 +282,22 @@ impl Route {
             directives: Vec::new(),
             origin,
             refused,
+        }
+    }
+
+    /// A route that sends requests whose path matches a regular expression to an endpoint. It wins over routes by prefix, and keeps their
+    /// guards. If several expressions match, the first gets the request. Only Nginx can do this.
+    #[track_caller]
+    pub fn matching(pattern: impl Into<Input<RoutePattern>>, to: impl Into<EndpointRef>) -> Self {
+        let mut route = Self::new("/", to);
+        let origin = route.origin.clone();
+        let pattern = accept(&mut route.refused, "matching", pattern.into(), origin);
+        let pattern = PathPattern::new(pattern.unwrap_or_else(|| checked("^/refused$")));
+        let path = pattern.directories().find_map(|path| path.parse().ok());
+        Self {
+            path: path.unwrap_or(route.path),
+            pattern: Some(pattern),
+            ..route
         }
     }
 
@@ -329,6 +354,7 @@ impl Route {
     }
 
     /// Opens this path on purpose, as a webhook needs: the route inherits no password, allow list or `auth_request`. Its own still apply.
+    /// A regular expression is then as open as the routes whose requests it takes.
     #[must_use]
     pub fn public(mut self) -> Self {
         self.public = true;
@@ -355,6 +381,7 @@ impl Route {
 impl VirtualHost {
     pub(in crate::product) fn site(&self) -> HttpSite {
         let of_routes = self.routes.iter().flat_map(|route| &route.directives);
+        let patterns = self.routes.iter().filter(|route| !route.is_prefix());
         HttpSite {
             name: Some(self.name.clone()),
             routes: self.routes.iter().map(Route::http_route).collect(),
@@ -373,9 +400,14 @@ impl VirtualHost {
                 )
                 .chain(self.directives.iter().map(|set| ("directive", &set.origin)))
                 .chain(of_routes.map(|set| ("directive", &set.origin)))
+                .chain(patterns.map(|route| ("with(Route::matching(…))", &route.origin)))
                 .map(|(option, origin)| (option, origin.clone()))
                 .collect(),
         }
+    }
+
+    pub(in crate::product) fn prefix_routes(&self) -> impl Iterator<Item = &Route> + Clone {
+        self.routes.iter().filter(|route| route.is_prefix())
     }
 
     /// Its own user of basic authentication, and those of its routes.
@@ -398,10 +430,24 @@ impl Route {
     pub(in crate::product) fn http_route(&self) -> HttpRoute {
         HttpRoute {
             path: self.path.to_string(),
+            pattern: self.pattern.clone(),
             to: self.to.clone(),
             assets: self.assets,
             is_public: self.public,
             origin: self.origin.clone(),
+        }
+    }
+
+    /// Whether it takes all paths that begin with its own.
+    pub(in crate::product) fn is_prefix(&self) -> bool {
+        self.pattern.is_none()
+    }
+
+    /// Its prefix, or `~` and its regular expression.
+    pub(in crate::product) fn paths(&self) -> String {
+        match &self.pattern {
+            Some(pattern) => format!("~{}", pattern.text),
+            None => self.path.to_string(),
         }
     }
 
@@ -440,7 +486,10 @@ impl Route {
     ) -> Option<&'e Setting<Duration>> {
         let own = self.path.as_str();
         let comes = |path: &str| {
-            let mut finer = routes.clone().map(|route| route.path.as_str());
+            let rivals = routes
+                .clone()
+                .filter(|route| self.is_prefix() && route.is_prefix());
+            let mut finer = rivals.map(|route| route.path.as_str());
             path.starts_with(own)
                 && !finer.any(|finer| finer.len() > own.len() && path.starts_with(finer))
         };
@@ -519,7 +568,9 @@ impl fmt::Display for Route {
         write!(
             f,
             "{} to {} of {}",
-            self.path, self.to.endpoint, self.to.component
+            self.paths(),
+            self.to.endpoint,
+            self.to.component
         )?;
         if self.streaming {
             write!(f, ", streaming")?;
@@ -552,7 +603,8 @@ impl fmt::Display for Route {
 impl Nested for Route {
     fn leaves(&self, leaves: &mut Leaves) {
         let Self {
-            path,
+            path: _,
+            pattern: _,
             to,
             streaming,
             unbuffered,
@@ -566,7 +618,7 @@ impl Nested for Route {
             refused: _,
         } = self;
         leaves.at(origin);
-        leaves.key(path);
+        leaves.key(&self.paths());
         leaves.value("", to);
         leaves.flag("streaming", *streaming);
         leaves.flag("unbuffered", *unbuffered);

@@ -98,7 +98,7 @@ impl<'a> Location<'a> {
 pub(in crate::product::nginx) fn has_root(host: &VirtualHost) -> bool {
     let own = statements(&host.directives);
     let mut locations = own.iter().filter_map(Location::any);
-    host.routes.iter().any(|route| route.path.as_str() == "/")
+    host.prefix_routes().any(|route| route.path.as_str() == "/")
         || locations.any(|one| one.path == "/" && matches!(one.modifier, "" | "^~"))
 }
 

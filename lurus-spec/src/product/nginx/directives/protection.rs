@@ -71,7 +71,7 @@ fn policies(written: &Written<'_>) -> Vec<Policy> {
     let of_host = |host: &VirtualHost| {
         let routes = Routes::of(written.nginx, host);
         let own = written.route.map_or(&host.routes[..], std::slice::from_ref);
-        Vec::from_iter(own.iter().map(|route| routes.get(route).policy.clone()))
+        Vec::from_iter(own.iter().flat_map(|route| routes.policies(route)))
     };
     written.hosts().into_iter().flat_map(of_host).collect()
 }
@@ -119,11 +119,12 @@ pub(super) fn unguarded_directive(
             let routes = Routes::of(written.nginx, host);
             // The client chooses what follows a variable.
             let chosen = target.split_once('$').map(|(beginning, _)| beginning);
+            let own = routes.policies(route);
             let guarded = routes.all.iter().find(|one| {
                 let path = one.route.path.as_str();
                 one.route.to == route.to
                     && (target.starts_with(path) || chosen.is_some_and(|it| path.starts_with(it)))
-                    && !one.policy.admits_all_of(&routes.get(route).policy)
+                    && !own.iter().all(|own| one.policy.admits_all_of(own))
             });
             (
                 guarded?.route,

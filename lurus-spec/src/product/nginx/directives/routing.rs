@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::location::{Location, passed_path, passes_elsewhere};
 use super::protection::{unguarded_directive, unprotected_routes};
 use super::{Written, statements};
-use crate::component::{Check, Rule, View};
+use crate::component::{Check, RoutePattern, Rule, View};
 use crate::guarantees::warning::STATED;
 use crate::plan::DeniedPath;
 use crate::product::common::http::nginx_syntax::Statement;
@@ -20,6 +20,8 @@ pub(in crate::product::nginx) const TAKEN: Rule = Rule {
 whose requests it takes: neither its service, nor its timeout, nor its directives. Write the directive on a route instead:
 
     .with(Route::new("/login", web.http()).directive("limit_req zone=logins burst=5;"))
+
+For a regular expression, write `Route::matching(r"^/rooms/[^/]+/send$", worker.http())`.
 
 A `location` that answers some paths itself, such as `location = /robots.txt { return 204; }`, is fine."#,
     source: "ngx_http_core_module: location; seen with nginx 1.30",
@@ -36,7 +38,7 @@ pub(in crate::product::nginx) const BYPASS: Rule = Rule {
 
 `.deny(…)` also holds inside a `location` of your own, unless that names a denied path. It cannot hold for a path that is
 rewritten on its way to the service. A `return` answers before Nginx asks for the password. A block with an `allow` or a `deny` inherits none
-of the others. A regular expression wins over every route, and has none of its directives: if it passes on a guarded path, it needs access rules of its own.
+of the others. The regular expression of a `location` wins over every route, and has none of its directives: if it passes on a guarded path, it needs access rules of its own.
 A `proxy_cache_key` without the host serves one site's pages on another.
 
 If a directive's exception is intended, accept its warning with a reason. Each route below a guarded one then has to say `.public()`, or repeat the guard."#,
@@ -122,14 +124,14 @@ fn taken_by_location(
         let title = "this `location` takes ACME challenges";
         return Some((title.into(), "remove it: `.acme(…)` answers them".into()));
     }
-    let paths = || host.routes.iter().map(|route| route.path.as_str());
+    let paths = || host.prefix_routes().map(|route| route.path.as_str());
     if let Some(path) = paths().find(|path| location.covers(path)) {
         return Some((
             format!("this `location` takes all requests of the route {path}"),
             "write its statements on that route, with `Route::new(…).directive(…)`".into(),
         ));
     }
-    if !paths().any(|path| location.is_pattern() || location.path.starts_with(path)) {
+    if !location.is_pattern() && !paths().any(|path| location.path.starts_with(path)) {
         return None;
     }
     let children = statement.children();
@@ -143,21 +145,36 @@ fn taken_by_location(
     } else {
         return None;
     };
-    let path = if location.is_pattern() {
-        "/…"
-    } else {
-        location.path
-    };
     let kept: Vec<&str> = children
         .iter()
         .filter(|child| !matches!(child.name(), "proxy_pass" | "root" | "alias" | "try_files"))
         .map(|child| child.text)
         .collect();
+    let path = location.path;
+    let route = match location.is_pattern() {
+        true => format!("Route::matching({:?}, …)", as_route_pattern(&location)),
+        false => format!("Route::new({path:?}, …)"),
+    };
     let help = match kept.join(" ").as_str() {
+        "" if location.is_pattern() => format!("write `.with({route})` instead"),
         "" => format!("write `.route({path:?}, …)` instead"),
-        kept => format!("write `.with(Route::new({path:?}, …).directive({kept:?}))` instead"),
+        kept => format!("write `.with({route}.directive({kept:?}))` instead"),
     };
     Some((title.into(), help))
+}
+
+/// The regular expression of a route that takes the same requests.
+fn as_route_pattern(location: &Location<'_>) -> String {
+    let flags = if location.modifier == "~*" {
+        "(?i)"
+    } else {
+        ""
+    };
+    let own = location.path;
+    let candidates = [format!("{flags}{own}"), format!("{flags}^.*(?:{own})")];
+    let mut valid = candidates.into_iter();
+    let valid = valid.find(|text| text.parse::<RoutePattern>().is_ok());
+    valid.unwrap_or_else(|| "^/…".to_owned())
 }
 
 fn bypasses(view: &View<'_>, report: &mut Report) {

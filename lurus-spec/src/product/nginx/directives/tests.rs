@@ -45,7 +45,7 @@ route | deny all; | warning L1262
 route | auth_basic_user_file /etc/nginx/.htpasswd; | warning L1262
 route | allow 192.0.2.0/24; deny all; | fine
 route | etag off; proxy_buffering off; | error L1257
-route | proxy_pass http://other; | error L1257
+route | proxy_pass http://other.example.com; | error L1257
 host | location /login { limit_req zone=logins; } | warning L1258
 host | location ~* \.(js|css|json)$ { expires 7d; proxy_pass http://web.http; } | warning L1258
 host | location ~ ^/v1/(.*)$ { return 410; } | warning L1258
@@ -63,8 +63,8 @@ route | deny 192.0.2.1; | error L1259
 edge | access_log /dev/stdout; | warning L1261
 host | proxy_buffering off; proxy_set_header X-Request-Id $request_id; | fine
 host | location ~ /\. { deny all; } | fine
-host | location /stats { proxy_pass http://stats; proxy_set_header Host stats; } | warning L1259
-host | location /stats { proxy_pass http://stats; proxy_set_header Host stats; proxy_set_header Authorization ''; } | fine
+host | location /stats { proxy_pass http://stats.example.com; proxy_set_header Host stats; } | warning L1259
+host | location /stats { proxy_pass http://stats.example.com; proxy_set_header Host stats; proxy_set_header Authorization ''; } | fine
 host | set_real_ip_from 0.0.0.0/0; real_ip_header X-Forwarded-For; | warning L1259
 edge | map $http_upgrade $connection_upgrade { default upgrade; } | warning L1257
 edge | map $http_upgrade $wants_upgrade { default 1; } | fine
@@ -83,7 +83,8 @@ route | allow 198.51.100.7; deny all; | fine";
 
 #[test]
 fn another_server_gets_only_the_headers_that_its_location_sets() {
-    let directive = "location @stats { proxy_pass http://stats; proxy_set_header X-Key 1; }";
+    let directive =
+        "location @stats { proxy_pass http://stats.example.com; proxy_set_header X-Key 1; }";
     let path = "hosts/node-1/config/edge-1/nginx/nginx.conf";
     assert!(file(&site("host", directive), path).contains(directive));
 }
@@ -93,7 +94,7 @@ fn a_location_does_not_silently_skip_the_guards_of_a_route() {
     for (location, expected) in [("~ php$", "warning L1259"), ("/stats", "")] {
         let mut cluster = cluster();
         let web = cluster.add(Web::new("web").on([NODES[0]]));
-        let directive = format!("location {location} {{ proxy_pass http://other; }}");
+        let directive = format!("location {location} {{ proxy_pass http://other.example.com; }}");
         let host = VirtualHost::new("lurus.cn")
             .with(Route::new("/login.php", web.http()).directive("limit_req zone=logins;"))
             .directive(directive.as_str());

@@ -1,0 +1,114 @@
+//! Finds directives that pass requests to an upstream that the configuration does not have.
+
+use std::collections::BTreeSet;
+
+use super::{Written, statements};
+use crate::component::{Check, EndpointRef, Rule, View};
+use crate::literal::Name;
+use crate::product::nginx::Nginx;
+use crate::product::nginx::lower::{asset_upstream, upstream, upstream_of};
+use crate::report::Report;
+use crate::words::listed;
+
+pub(in crate::product::nginx) const EXISTS: Rule = Rule {
+    code: "L1287",
+    ensures: "Ensure an Nginx directive names only upstreams that exist.",
+    explain: r#"Only a route creates an upstream such as `worker.http`, opens the firewall to its service, and has it drained in a release.
+Nginx looks any other name up in the DNS, and does not start if that fails. Write a route in place of the directive:
+
+    .with(Route::matching(r"^/rooms/[^/]+/send$", worker.http()))
+
+For a server outside the cluster, write its address, its full domain name or its name with a port, or declare an `upstream` of your own."#,
+    source: "ngx_http_proxy_module: proxy_pass; seen with nginx 1.30: host not found in upstream",
+    check: Check::Described(exists),
+};
+
+fn exists(view: &View<'_>, report: &mut Report) {
+    let declared = view.by_name();
+    let is_of_component = |name: &str| {
+        let mut labels = name.split('.');
+        let component = labels
+            .next()
+            .and_then(|name| declared.get(&name.parse::<Name>().ok()?));
+        let endpoint = labels.next().unwrap_or_default();
+        component.is_some_and(|component| component.endpoint(endpoint).is_some())
+    };
+    for (nginx, _) in view.all::<Nginx>() {
+        let known = names(nginx, |to| {
+            let endpoint = declared
+                .get(&to.component)
+                .and_then(|own| own.endpoint(&to.endpoint));
+            let onward = endpoint.into_iter().flat_map(|endpoint| &endpoint.hands_on);
+            onward.map(|way| way.to.clone()).collect()
+        });
+        for written in Written::all(nginx) {
+            for statement in written.statement.flattened() {
+                let Some(server) = server(statement.name(), statement.word(1)) else {
+                    continue;
+                };
+                let name = server.split(':').next().unwrap_or(server);
+                let mut hosts = view.cluster.inventory.hosts().iter();
+                let is_upstream = match name.rsplit_once('.') {
+                    // `shop.example.com` may be a domain although `shop` is a component, but these are no top-level domains.
+                    Some((_, last)) => {
+                        matches!(last, "http" | "grpc" | "assets") || is_of_component(name)
+                    }
+                    None => {
+                        name == server
+                            && name != "localhost"
+                            && hosts.all(|host| host.name.as_str() != name)
+                    }
+                };
+                if !is_upstream || known.contains(&server.to_ascii_lowercase()) {
+                    continue;
+                }
+                let help = "write a route in its place, with `Route::new(…)` or `Route::matching(…)`; for a server outside the cluster, write its full name";
+                report.push(
+                    EXISTS
+                        .error(format!(
+                            "`{}` has no upstream `{server}`",
+                            nginx.meta.name.value
+                        ))
+                        .primary(written.origin.clone(), "Nginx would not start with this")
+                        .note(format!("its upstreams are {}", listed(&known)))
+                        .help(help),
+                );
+            }
+        }
+    }
+}
+
+/// The name and port to which a directive passes requests, unless a variable chooses them.
+fn server<'a>(directive: &str, address: &'a str) -> Option<&'a str> {
+    const PASSING: [&str; 6] = ["fastcgi", "grpc", "memcached", "proxy", "scgi", "uwsgi"];
+    let module = directive.strip_suffix("_pass")?;
+    let rest = address.split_once("://").map_or(address, |(_, rest)| rest);
+    let rest = rest.strip_suffix("$request_uri").unwrap_or(rest);
+    let server = rest.split(['/', '?']).next()?;
+    (PASSING.contains(&module) && !server.is_empty() && !server.contains(['$', '[']))
+        .then_some(server)
+}
+
+/// The generated upstreams and the author's. `onward` gives the services to which an endpoint forwards requests.
+fn names(
+    nginx: &Nginx,
+    onward: impl Fn(&EndpointRef) -> BTreeSet<EndpointRef>,
+) -> BTreeSet<String> {
+    let mut names = BTreeSet::new();
+    for route in nginx.routes() {
+        names.insert(upstream(&route.to));
+        names.extend(route.assets.then(|| asset_upstream(&route.to)));
+        let services = onward(&route.to);
+        if services.len() > 1 {
+            names.extend(
+                services
+                    .iter()
+                    .map(|service| upstream_of(&route.to, service)),
+            );
+        }
+    }
+    let own = statements(&nginx.directives).into_iter();
+    let own = own.filter(|statement| statement.name() == "upstream");
+    names.extend(own.map(|statement| statement.word(1).to_ascii_lowercase()));
+    names
+}

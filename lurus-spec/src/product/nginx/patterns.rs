@@ -1,0 +1,301 @@
+//! Routes by regular expression: their `location` blocks, and the rule about their guards.
+//!
+//! In Nginx, a regular expression wins over every prefix, and has none of its guards. So such a route gets one `location` for each set of
+//! guards that its requests would have had without it. It has no guard of its own: the edge can refuse the other spellings of a prefix,
+//! but not those of an expression.
+
+use std::collections::BTreeSet;
+
+use super::directives::location::Location;
+use super::directives::statements;
+use super::policy::{Guarded, Policy, Routes, as_fact, restricts};
+use super::{Nginx, Route, VirtualHost, headers};
+use crate::component::{Check, PathPattern, Rule, View};
+use crate::product::common::http::nginx_syntax::Statement;
+use crate::report::{Diagnostic, Report};
+
+/// The statements of a password, an allow list and `auth_request`.
+const GUARDS: [&str; 6] = [
+    "allow",
+    "auth_basic",
+    "auth_basic_user_file",
+    "auth_request",
+    "deny",
+    "satisfy",
+];
+
+/// The requests that a regular expression may take from one route by prefix.
+pub(super) struct Overlap<'r, 'a> {
+    /// `None` for the paths that have no such route.
+    pub(super) from: Option<&'r Guarded<'a>>,
+    /// The statements by which they differ from their site.
+    pub(super) guards: Vec<String>,
+    pub(super) policy: Policy,
+}
+
+impl<'a> Overlap<'_, 'a> {
+    /// Empty for the paths without a route.
+    pub(super) fn prefix(&self) -> &'a str {
+        self.from.map_or("", |from| from.route.path.as_str())
+    }
+}
+
+/// The overlaps of a route, each before those with a shorter prefix. A route by prefix has none.
+pub(super) fn overlaps<'r, 'a>(routes: &'r Routes<'a>, route: &Route) -> Vec<Overlap<'r, 'a>> {
+    let paths = || routes.all.iter().map(|one| one.route.path.as_str());
+    let mut found = BTreeSet::new();
+    for beginning in route.pattern.iter().flat_map(|it| &it.beginnings) {
+        found.insert(paths().rposition(|path| beginning.starts_with(path)));
+        let longer = paths()
+            .enumerate()
+            .filter(|(_, path)| path.starts_with(beginning));
+        found.extend(longer.map(|(at, _)| Some(at)));
+    }
+    let each = found.into_iter().rev().map(|at| {
+        let from = at.map(|at| &routes.all[at]);
+        let (guards, policy) = match from {
+            Some(from) => inherited(routes, from, route),
+            None => (Vec::new(), routes.site.clone()),
+        };
+        Overlap {
+            from,
+            guards,
+            policy,
+        }
+    });
+    each.collect()
+}
+
+/// The guards and rate limits of a route by prefix. If that opens its paths, it does so for its own service only.
+fn inherited(routes: &Routes<'_>, from: &Guarded<'_>, route: &Route) -> (Vec<String>, Policy) {
+    let (theirs, own) = (
+        statements(&from.route.directives),
+        statements(&route.directives),
+    );
+    let texts = |is_wanted: &dyn Fn(&str) -> bool| {
+        let wanted = theirs.iter().filter(|one| is_wanted(one.name()));
+        Vec::from_iter(wanted.map(|one| one.text.to_owned()))
+    };
+    let limits = texts(&|name| {
+        matches!(name, "limit_req" | "limit_conn") && own.iter().all(|one| one.name() != name)
+    });
+    let (handed_down, closed) = routes.below(from, route);
+    let is_stricter = from.policy.admits_all_of(&closed) && !closed.admits_all_of(&from.policy);
+    if is_stricter && !route.public && route.to != from.route.to {
+        return ([handed_down, limits].concat(), closed);
+    }
+    let login = headers::login(routes.host, from.route);
+    let written = texts(&|name| GUARDS.contains(&name));
+    (
+        [from.generated.clone(), login, written, limits].concat(),
+        from.policy.clone(),
+    )
+}
+
+/// What follows the word `location` for each block of a route, with the statements of that block. `lines` gives those of an overlap.
+pub(super) fn blocks(
+    nginx: &Nginx,
+    routes: &Routes<'_>,
+    route: &Route,
+    pattern: &PathPattern,
+    lines: impl Fn(&Overlap<'_, '_>) -> Vec<String>,
+) -> Vec<(String, Vec<String>)> {
+    let each = overlaps(routes, route).into_iter();
+    let mut all = Vec::from_iter(each.map(|one| (one.prefix(), lines(&one))));
+    if all.iter().all(|(_, lines)| *lines == all[0].1) {
+        all = vec![("", all.swap_remove(0).1)];
+    }
+    // Another service may answer anything with 200, which would let everybody in.
+    let asked = subrequests(nginx, routes.host).into_iter();
+    let asked = asked.filter(|path| pattern.overlaps(path));
+    let except =
+        String::from_iter(asked.map(|path| format!("(?!{}$)", regex_syntax::escape(path))));
+    let mut blocks = Vec::new();
+    for (at, (prefix, lines)) in all.iter().enumerate() {
+        let around = all[at + 1..]
+            .iter()
+            .find(|(other, _)| prefix.starts_with(other));
+        if around.is_some_and(|(_, same)| same == lines) {
+            continue;
+        }
+        let below = match prefix.len() {
+            0 | 1 => String::new(),
+            _ => format!("(?={})", prefix.replace('.', "[.]")),
+        };
+        let expression = match below + &except {
+            conditions if conditions.is_empty() => pattern.text.to_string(),
+            conditions => format!("^{conditions}(?:{})", pattern.text),
+        };
+        let quoted = expression.replace('\\', r"\\").replace('"', "\\\"");
+        blocks.push((format!("~ \"{quoted}\""), lines.clone()));
+    }
+    blocks
+}
+
+/// The author's statements in and around a virtual host, at any depth.
+fn written<'a>(nginx: &'a Nginx, host: &'a VirtualHost) -> impl Iterator<Item = Statement<'a>> {
+    let of_routes = host.routes.iter().map(|route| &route.directives);
+    let blocks = [&nginx.directives, &host.directives]
+        .into_iter()
+        .chain(of_routes);
+    blocks
+        .flat_map(|block| statements(block))
+        .flat_map(|one| one.flattened())
+}
+
+/// The paths that `auth_request` asks.
+fn subrequests<'a>(nginx: &'a Nginx, host: &'a VirtualHost) -> BTreeSet<&'a str> {
+    let asking = written(nginx, host).filter(|one| one.name() == "auth_request");
+    asking
+        .map(|one| one.word(1))
+        .filter(|path| *path != "off")
+        .collect()
+}
+
+pub(super) const GUARDED: Rule = Rule {
+    code: "L1286",
+    ensures: "Ensure a route by regular expression has the guards of the paths that it takes, and none of its own.",
+    explain: r#"A regular expression chooses the service, and the prefixes decide who gets in. Each request keeps the password, the allow list and the
+`auth_request` of the route that would have got it otherwise.
+
+The expression cannot have a guard of its own. `/REPORTS/1`, `/reports;a/1` and `/reports/1.json` do not match `^/reports/\d+$`, so they would reach
+a service without the guard, and many routers read them as the guarded path. The edge refuses such spellings of a prefix, so guard that:
+
+    .with(Route::new("/reports/", web.http()).basic_auth("team"))
+    .with(Route::matching(r"^/reports/\d+$", worker.http()))
+
+For the same reason, its `.public()` lifts no guard. It only keeps open what a `.public()` route by prefix has opened.
+
+Other restrictions, such as `limit_except`, are not inherited: repeat them on the route. A `location` of your own that restricts clients needs
+`^~`, so that it wins over the expression. Lurus compares only the literal beginnings of an expression with these paths."#,
+    source: "ngx_http_core_module: location; seen with nginx 1.30",
+    check: Check::Described(guarded),
+};
+
+fn guarded(view: &View<'_>, report: &mut Report) {
+    for (nginx, _) in view.all::<Nginx>() {
+        let hosts = nginx.virtual_hosts.iter().map(|set| &set.value);
+        for host in hosts.filter(|host| host.refused.is_empty()) {
+            let routes = std::cell::LazyCell::new(|| Routes::of(nginx, host));
+            for route in host.routes.iter().filter(|route| !route.is_prefix()) {
+                let overlaps = overlaps(&routes, route);
+                report.extend(restrictions(&routes, route, &overlaps));
+                report.extend(futile_opening(route, &overlaps));
+                report.extend(bypassed_location(nginx, &routes, route));
+            }
+        }
+    }
+}
+
+/// The restrictions of a route that are no guards. A nested `location` has a rule of its own.
+fn conditions(route: &Route) -> BTreeSet<String> {
+    let own = statements(&route.directives).into_iter();
+    let own = own.filter(|one| restricts(one) && one.name() != "location");
+    own.map(|one| as_fact(&one)).collect()
+}
+
+/// The finding for a route that restricts clients more than the routes by prefix, or less.
+fn restrictions(
+    routes: &Routes<'_>,
+    route: &Route,
+    overlaps: &[Overlap<'_, '_>],
+) -> Option<Diagnostic> {
+    let own = conditions(route);
+    let mut expected = BTreeSet::new();
+    for from in overlaps.iter().filter_map(|one| one.from) {
+        let is_opened = route.public || route.to == from.route.to;
+        let around = |it: &&Guarded<'_>| it.parent.filter(|_| !is_opened).map(|at| &routes.all[at]);
+        for shorter in std::iter::successors(Some(from), around) {
+            let theirs = conditions(shorter.route);
+            if let Some(missing) = theirs.difference(&own).next() {
+                let path = &shorter.route.path;
+                let finding = GUARDED
+                    .error(format!(
+                        "a regular expression gets past a restriction of {path}"
+                    ))
+                    .primary(
+                        route.origin.clone(),
+                        format!("may take requests for {path}"),
+                    )
+                    .secondary(shorter.route.origin.clone(), format!("has the {missing}"));
+                return Some(
+                    finding.help("give it the same `.directive(…)`, or begin it with another path"),
+                );
+            }
+            expected.extend(theirs);
+        }
+    }
+    let has_guard = route.login.is_some()
+        || statements(&route.directives)
+            .iter()
+            .any(|one| GUARDS.contains(&one.name()))
+        || !own.is_subset(&expected);
+    has_guard.then(|| {
+        let prefix = match route.path.as_str() {
+            "/" => {
+                "the virtual host, or to a `Route::new(…)` for each prefix of its paths".to_owned()
+            }
+            path => format!("`Route::new({path:?}, …)`, or to a longer prefix"),
+        };
+        GUARDED
+            .error("a route by regular expression cannot have access rules of its own")
+            .primary(
+                route.origin.clone(),
+                "other spellings of its paths would get past them",
+            )
+            .help(format!(
+                "move them to {prefix}; this route then inherits them"
+            ))
+    })
+}
+
+fn futile_opening(route: &Route, overlaps: &[Overlap<'_, '_>]) -> Option<Diagnostic> {
+    let is_closed = |one: &Overlap<'_, '_>| {
+        one.policy.has_login_or_list() && one.from.is_none_or(|from| !from.route.public)
+    };
+    (route.public && overlaps.iter().all(is_closed)).then(|| {
+        GUARDED
+            .error("a regular expression cannot open guarded paths")
+            .primary(
+                route.origin.clone(),
+                "a service may read a path that matches as a guarded one",
+            )
+            .help("open the prefix of these paths too, with `Route::new(\"/PREFIX/\", …).public()`")
+    })
+}
+
+/// The finding for a route that wins over a `location` of the author's which restricts clients.
+fn bypassed_location(nginx: &Nginx, routes: &Routes<'_>, route: &Route) -> Option<Diagnostic> {
+    let pattern = route.pattern.as_ref()?;
+    let outermost = statements(&routes.host.directives);
+    let path = written(nginx, routes.host).find_map(|statement| {
+        let location = Location::any(&statement)?;
+        let is_outermost = outermost
+            .iter()
+            .any(|one| std::ptr::eq(one.text, statement.text));
+        let loses = location.modifier.is_empty() || location.modifier == "^~" && !is_outermost;
+        let is_closed = restricts(&statement) || statement.children().iter().any(restricts);
+        // A longer route has taken these requests from the `location` already.
+        let is_routed = |beginning: &str| {
+            let mut paths = routes.all.iter().map(|one| one.route.path.as_str());
+            is_outermost
+                && paths.any(|path| beginning.starts_with(path) && path.len() > location.path.len())
+        };
+        let may_take = pattern.beginnings.iter().any(|own| {
+            location.path.starts_with(own) || own.starts_with(location.path) && !is_routed(own)
+        });
+        (loses && is_closed && may_take).then_some(location.path)
+    })?;
+    let finding = GUARDED
+        .error(format!("a regular expression gets past `location {path}`"))
+        .primary(
+            route.origin.clone(),
+            format!("may take requests for {path}"),
+        );
+    Some(finding.help(match path {
+        "/" => "remove that `location`: a path without a route gets a 404".to_owned(),
+        _ => format!(
+            "write `location ^~ {path}` on the virtual host, which wins over regular expressions"
+        ),
+    }))
+}
