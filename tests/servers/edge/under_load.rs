@@ -12,6 +12,7 @@ fn edge(network: &mut Network, edit: impl FnOnce(Nginx) -> Nginx) -> String {
     let web = cluster.add(service("web").on(NODES).port("http", 9000));
     let host = VirtualHost::new(NAME).route("/", web.http());
     let host = host.with(Route::new("/unbuffered/", web.http()).unbuffered());
+    let host = host.with(Route::new("/private/", web.http()).directive("deny all;"));
     let edge = Nginx::new("edge")
         .on([NODE_1])
         .certificate(Certificate::new("shop").covers(NAME));
@@ -118,4 +119,14 @@ fn five_releases_under_websockets_get_no_worker_killed() {
             "{said:?}\n{log}"
         );
     }
+}
+
+#[test]
+#[ignore = "needs root and Docker; `.ci/run edge` has them"]
+fn twenty_releases_wait_for_no_stream_of_another_instance_and_fail_no_request() {
+    let mut network = Network::new();
+    let edge = edge(&mut network, |edge| edge);
+    let mut python = network.inside("python3");
+    let said = output(python.args(["-B", "servers/edge/releases.py", &edge, "20"]));
+    println!("{said}");
 }
