@@ -23,6 +23,8 @@ fn cluster() -> Cluster {
     let direct = cluster.add(service("direct", 8000));
     let proxied = cluster.add(service("proxied", 8100));
     let caddy = Caddy::new("caddy").on([NODE_1, NODE_2]);
+    let beside = cluster.add(service("beside", 8200));
+    let caddy = caddy.with(Route::new("/beside/", beside.http()).streaming());
     let caddy = cluster.add(caddy.with(Route::new("/", proxied.http()).streaming()));
     cluster.add(
         Nginx::new("nginx")
@@ -76,10 +78,18 @@ fn no_request_fails_although_the_application_dies_at_sigterm_and_starts_slowly()
 
     let service = |name: &str, delay: u64| {
         let instances = group(plan, name).members.iter().map(|member| {
+            let port = member.port("http").expect("a port").get();
+            let wait = draining.forwarded.get(&member.name).map(|(proxy, words)| {
+                let (_address, script) = words.split_last().expect("a command");
+                let mut words = Vec::from_iter(script.iter().map(|word| word.tokens().to_string()));
+                words.push(format!("{}:{port}", member.address));
+                json!({"proxy": proxy, "command": words})
+            });
             json!({
                 "name": member.name,
                 "address": member.address.to_string(),
-                "port": member.port("http").expect("a port").get(),
+                "port": port,
+                "wait": wait,
                 "servers": draining.servers[&member.name],
                 "delay": delay,
             })
@@ -96,6 +106,7 @@ fn no_request_fails_although_the_application_dies_at_sigterm_and_starts_slowly()
         "addresses": ["10.0.1.11", "10.0.1.12"],
         "proxies": proxies,
         "services": [service("direct", 0), service("proxied", draining.proxy_delay.as_secs())],
+        "beside": service("beside", 0)["instances"],
         "take_out": draining.take_out,
         "put_back": draining.put_back,
         "list": draining.list,

@@ -19,6 +19,9 @@ pub struct Draining {
     pub list: Vec<String>,
     /// For each member that requests reach, the servers through which they do: itself, or proxies and clients on its host.
     pub servers: BTreeMap<Name, BTreeSet<Name>>,
+    /// For each instance whose requests the proxy in front of it can tell from its others: that proxy, and the command with which it waits
+    /// for them, followed by seconds. The load balancer then need not wait.
+    pub forwarded: BTreeMap<Name, (Name, Vec<Text>)>,
     /// For each server with a readiness check over HTTP, the command that runs it, for targets that cannot do that themselves.
     pub checks: BTreeMap<Name, Vec<Text>>,
     /// How long a proxy may take to notice that a member is ready again.

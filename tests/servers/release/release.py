@@ -82,6 +82,12 @@ class Site:
     def edge(self, verb, *words):
         return run("docker", "exec", f"{self.prefix}-{self.plan['edge']}", *self.plan[verb], *map(str, words))
 
+    def drain(self, instance, seconds):
+        """As a rollout does it. Returns what was said about requests that outlast these seconds."""
+        wait = instance["wait"]
+        said = self.edge("take_out", 0 if wait else seconds, *instance["servers"])
+        return run("docker", "exec", f"{self.prefix}-{wait['proxy']}", *wait["command"], str(seconds)) if wait else said
+
     def connection(self):
         return http.client.HTTPConnection(self.plan["address"], 443, timeout=20)
 
@@ -110,7 +116,7 @@ class Site:
     def release(self, service):
         for instance in service["instances"]:
             name, servers, begin = instance["name"], instance["servers"], time.monotonic()
-            self.edge("take_out", 50, *servers)
+            self.drain(instance, 50)
             drained = time.monotonic() - begin
             assert drained < 40, f"draining {name} took {drained:.0f} s, although no request lasts that long"
             # As for a new certificate, or a new route.
@@ -124,6 +130,12 @@ class Site:
 
     def test(self):
         services = self.plan["services"]
+        direct, proxied = services
+        # Each Caddy has a stream to another service, for which no drain may wait.
+        beside = {}
+        while len(beside) < len(self.plan["beside"]):
+            connection = self.connection()
+            beside[self.send(connection, proxied, "GET", "beside/endless").headers["X-Instance"]] = connection
         kinds = [("GET", "page"), ("POST", "order"), ("GET", "stream")] * 2
         clients = [threading.Thread(target=self.client, args=(one, *kind), daemon=True) for one in services for kind in kinds]
         for client in clients:
@@ -137,16 +149,15 @@ class Site:
             client.join()
         print(f"{self.served.total() + len(self.failures)} requests, {len(self.failures)} failed")
         assert not self.failures, Counter(self.failures)
-        assert set(self.served - before) == set(self.processes), "an instance was not put back"
+        assert set(self.served - before) == {one["name"] for service in services for one in service["instances"]}, "an instance was not put back"
 
         # An endless stream holds up the draining of its own instance until the limit, and that of another service not at all.
-        direct, proxied = services
         connection = self.connection()
         stream = self.send(connection, proxied, "GET", "endless")
         left, begin = direct["instances"][0]["servers"], time.monotonic()
         assert not self.edge("take_out", 50, *left) and time.monotonic() - begin < 40
-        [busy] = [one["servers"] for one in proxied["instances"] if one["name"] == stream.headers["X-Instance"]]
-        assert self.edge("take_out", 1, *busy).endswith(": 1\n")
+        [busy] = [one for one in proxied["instances"] if one["name"] == stream.headers["X-Instance"]]
+        assert self.drain(busy, 1).endswith(": 1\n")
 
         # What an interrupted rollout leaves is reported, and the next one clears it.
         assert f"no requests to {left[0]}," in self.edge("compare")
@@ -159,9 +170,8 @@ def inside(plan, prefix):
         run("ip", "address", "add", f"{address}/32", "dev", "lo")
     site = Site(plan, prefix)
     try:
-        for service in plan["services"]:
-            for instance in service["instances"]:
-                site.start(instance, warm_up=0)
+        for instance in [one for service in plan["services"] for one in service["instances"]] + plan["beside"]:
+            site.start(instance, warm_up=0)
         for proxy in plan["proxies"]:
             mounts = [f"--volume={Path(source).resolve()}:{target}:ro" for source, target in proxy["mounts"].items()]
             limits = ["--read-only", "--tmpfs=/tmp:exec", "--cap-drop=ALL", f"--user={proxy['user']}"]

@@ -2,7 +2,7 @@
 //!
 //! In: what the load balancers of a plan declare. Out: lines for a shell, which may be repeated. They skip a load balancer that is down.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use lurus_spec::literal::Name;
 use lurus_spec::plan::{Draining, Member, Plan, Text, Workload};
@@ -18,19 +18,29 @@ pub(crate) fn take_out(
     members: &[&Member],
     without: &[String],
 ) -> Vec<String> {
-    let lines = edges(plan).filter_map(|(edge, draining)| {
+    let limit = |member: &Member| Some(plan.member(&member.name)?.0.stop.needed.as_secs());
+    let (mut lines, mut waits) = (Vec::new(), BTreeMap::new());
+    for (edge, draining) in edges(plan) {
         let routed = members
             .iter()
             .filter(|member| draining.servers.contains_key(&member.name));
-        let limits = routed.filter_map(|member| Some(plan.member(&member.name)?.0.stop.needed));
-        let words = with(
-            &draining.take_out,
-            limits.max()?.as_secs(),
-            &servers(draining, members),
-        );
-        on_edges(target, plan, edge, &words, without)
-    });
-    lines.collect()
+        let limits = routed.filter_map(|member| {
+            let Some((proxy, command)) = draining.forwarded.get(&member.name) else {
+                return limit(member);
+            };
+            let seconds = Text::literal(&limit(member)?.to_string());
+            let words = [&command[..], &[seconds]].concat();
+            waits.insert(&member.name, (plan.member(proxy)?.1, words));
+            Some(0)
+        });
+        if let Some(seconds) = limits.max() {
+            let words = with(&draining.take_out, seconds, &servers(draining, members));
+            lines.extend(on_edges(target, plan, edge, &words, without));
+        }
+    }
+    let waits = waits.values().map(|(proxy, words)| (*proxy, &words[..]));
+    lines.extend(in_members(target, plan, waits, without));
+    lines
 }
 
 /// The servers through which requests reach a member: itself, a proxy in front of it, or the instances whose proxy it is.
@@ -214,10 +224,20 @@ fn on_edges(
     command: &[Text],
     without: &[String],
 ) -> Option<String> {
-    let members = edge.members.iter();
-    let members = members.filter(|member| !without.contains(&member.host.to_string()));
+    let commands = edge.members.iter().map(|member| (member, command));
+    in_members(target, plan, commands, without)
+}
+
+/// The line that runs a command in each of these proxies, all at once.
+fn in_members<'a>(
+    target: &dyn Target,
+    plan: &Plan,
+    commands: impl Iterator<Item = (&'a Member, &'a [Text])>,
+    without: &[String],
+) -> Option<String> {
+    let commands = commands.filter(|(member, _)| !without.contains(&member.host.to_string()));
     let mut words = Vec::new();
-    for member in members {
+    for (member, command) in commands {
         words.push(member.name.to_string());
         words.push(target.asks(plan, member, command)?);
         words.push(is_up(target, plan, member)?);

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::component::{EndpointRef, Lowering, Way};
+use crate::component::{EndpointRef, Lowering, Need, Reached, Way};
 use crate::literal::{Duration, Name};
 use crate::plan::{Comparison, Draining, PortName, Symbol, Text};
 use crate::product::common::http::balancer::{ASKED_EVERY, destinations, local_readiness};
@@ -17,9 +17,10 @@ pub(super) fn draining(nginx: &Nginx, lowering: &Lowering<'_>) -> Option<Drainin
     let endpoints = destinations(nginx.routes()).into_keys();
     let groups = endpoints.filter_map(|endpoint| lowering.entry(endpoint));
     let mut servers: BTreeMap<Name, BTreeSet<Name>> = BTreeMap::new();
-    let mut checks = BTreeMap::new();
+    let (mut checks, mut forwarded) = (BTreeMap::new(), BTreeMap::new());
     for (group, port) in groups.filter(|(group, _)| lowering.members(group).len() > 1) {
         let behind = called_on_own_host(group, lowering);
+        forwarded.extend(awaited_in_proxy(group, lowering));
         for server in lowering.members(group) {
             let check = check(lowering, group, port, &server.name);
             checks.extend(check.map(|check| (server.name.clone(), check)));
@@ -36,9 +37,55 @@ pub(super) fn draining(nginx: &Nginx, lowering: &Lowering<'_>) -> Option<Drainin
         put_back: script("enable"),
         list: script("drained"),
         servers,
+        forwarded,
         checks,
         proxy_delay: Duration::secs(ASKED_EVERY + 1),
     })
+}
+
+/// See [`Draining::forwarded`]. Nginx sees only connections to Caddy, whichever instance they are for.
+fn awaited_in_proxy(proxy: &Name, lowering: &Lowering<'_>) -> Vec<(Name, (Name, Vec<Text>))> {
+    let own = lowering.declaration(proxy);
+    let Some(own) = own.filter(|own| own.image == Some("caddy") && own.ingress.is_empty()) else {
+        return Vec::new();
+    };
+    // A request to a client of an instance may still lead to that instance, and other clients of Caddy never pause.
+    let mut called = BTreeSet::new();
+    for (_, other) in lowering.declarations().filter(|(name, _)| *name != proxy) {
+        let needed = other.needs.iter().map(|need| &need.endpoint.component);
+        called.extend(needed.filter(|to| *to != proxy || other.edge.is_none()));
+    }
+    let mut ports: BTreeMap<&Name, Vec<&PortName>> = BTreeMap::new();
+    for Need { endpoint, .. } in &own.needs {
+        // A connection for gRPC stays open without requests.
+        let is_http = lowering
+            .endpoint(endpoint)
+            .is_some_and(|found| found.protocol == "http");
+        match lowering.reached(proxy, endpoint) {
+            Some(Reached::Beside { group, port }) if is_http && *group == endpoint.component => {
+                ports.entry(group).or_default().push(port);
+            }
+            _ => drop(called.insert(&endpoint.component)),
+        }
+    }
+    ports.retain(|service, _| !called.contains(service) && !called.contains(proxy));
+    let script = on_one_line(include_str!("forwarded.sh"));
+    let mut commands = Vec::new();
+    for (service, ports) in ports {
+        for instance in lowering.members(service) {
+            let mut proxies = lowering.members(proxy).iter();
+            let Some(here) = proxies.find(|one| one.host == instance.host) else {
+                continue;
+            };
+            let address = |port: &&PortName| Symbol::Inside(instance.name.clone(), (*port).clone());
+            let addresses = BTreeSet::from_iter(ports.iter().map(|port| address(port).token()));
+            let addresses = Vec::from_iter(addresses).join(" ");
+            let words = ["sh", "-c", &script, "sh", &addresses].map(str::to_owned);
+            let words = words.map(Text::from).to_vec();
+            commands.push((instance.name.clone(), (here.name.clone(), words)));
+        }
+    }
+    commands
 }
 
 /// The input of `eject.sh`; empty if no server has another one to take its requests.

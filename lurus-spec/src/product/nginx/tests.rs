@@ -480,6 +480,33 @@ fn an_instance_behind_a_proxy_is_drained_through_the_proxy_of_its_host() {
 }
 
 #[test]
+fn a_proxy_waits_for_one_instance_unless_other_requests_may_lead_there() {
+    let awaited = |has_client: bool| {
+        let mut cluster = cluster();
+        let service = |name: &str, port: u16| {
+            let service = crate::prelude::Service::new(name, crate::prelude::ImageRef::new("app"));
+            service.on(NODES).network(APP).user(1000).port("http", port)
+        };
+        let api = cluster.add(service("api", 3000));
+        let caddy = Caddy::new("caddy").on(NODES).network(APP);
+        let caddy = cluster.add(caddy.with(Route::new("/", api.http())));
+        if has_client {
+            cluster.add(service("client", 4000).env("API", api.url()));
+        }
+        cluster.add(serving("api.lurus.cn", caddy.http()));
+        let plan = plan(&cluster, "hosts");
+        let edge = plan.workload(&checked("nginx")).unwrap();
+        let forwarded = edge.draining.as_ref().unwrap().forwarded.iter();
+        Vec::from_iter(forwarded.map(|(member, (proxy, _))| format!("{member} {proxy}")))
+    };
+    assert_eq!(
+        awaited(false),
+        ["api-1 caddy-1", "api-2 caddy-2", "api-3 caddy-3"]
+    );
+    assert!(awaited(true).is_empty());
+}
+
+#[test]
 fn ordering_a_provided_certificate_keeps_the_container() {
     let described = |add: fn(Nginx, Certificate) -> Nginx| {
         edge(|api, _| {
