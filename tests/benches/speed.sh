@@ -86,6 +86,9 @@ cpu_time() {
         "$(findmnt --noheadings --first-only --types cgroup2 --output TARGET)/lurus-machines-$MACHINES"/node-?/cpu.stat
 }
 
+# median VERSION COLUMN: of the three releases.
+median() { awk -v version="$1" -v column="$2" '$1 == "release" && $2 == version { print $column }' "$work/rows" | sort -n | sed -n 2p; }
+
 remove_all
 [ "${1:-}" != down ] || exit 0
 trap finish EXIT
@@ -104,12 +107,15 @@ for version in ${VERSIONS:-old new}; do
     sleep 20
     measure status status shop --on hosts
     measure "nothing to do" rollout shop --yes
-    describe "WEB_IMAGE=$release"
     touch "$work/writes"
     requests >"$work/requests.$version" &
-    measure release rollout shop --yes
+    writer=$!
+    for image in "$release" "$(pinned web)" "$release"; do
+        describe "WEB_IMAGE=$image"
+        measure release rollout shop --yes
+    done
     rm "$work/writes"
-    wait $!
+    wait "$writer"
     before=$(cpu_time)
     sleep 90
     echo "$version, idle: $((($(cpu_time) - before) / 90000)) thousandths of a core" >>"$work/idle"
@@ -118,6 +124,9 @@ done
 printf '%-14s %-8s %7s %6s %12s %8s\n' command version logins calls "in sequence" seconds
 sort --stable --key 1,1 "$work/rows"
 cat "$work/idle"
+awk -v old="$(median old 6)" -v new="$(median new 6)" -v before="$(median old 5)" -v now="$(median new 5)" 'BEGIN {
+    if (old && new) printf "the median release: %d calls in sequence instead of %d, and %.2f of the time\n", now, before, new / old
+}'
 for file in "$work"/requests.*; do
     awk -v version="${file##*.}" '$1 != 200 { failed++ } END { printf "%s release: %d of %d requests failed\n", version, failed, NR }' "$file"
 done

@@ -9,6 +9,7 @@ mod laptop;
 mod local_secrets;
 mod place;
 mod procedures;
+mod release;
 mod safeguards;
 mod sealed;
 mod secrets;

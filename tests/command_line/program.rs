@@ -26,6 +26,7 @@ fn clusters() -> Vec<Cluster> {
                 shop("shop-staging").without_target("local").disposable(),
             ]
         }
+        Err(_) if std::env::var("RELEASE").is_ok() => vec![shop("shop")],
         Err(_) if has("small") => vec![stores(), cache()],
         Err(_) => vec![stores()],
     }
@@ -194,7 +195,22 @@ fn shop(name: &str) -> Cluster {
     let backups = Backups::new("backups").on([hosts::NODE_1]).of(&pg);
     cluster.add(backups.passphrase_stored("the safe"));
     let web = Service::new("web", sample::inventory::images::GATEWAY).on(NODES);
-    cluster.add(web.port("http", 8000).readiness(Check::http("/")));
+    let web = web.port("http", 8000).readiness(Check::http("/"));
+    if std::env::var("RELEASE").is_err() {
+        cluster.add(web);
+        return cluster;
+    }
+    // All that adds calls to a release: a migration, edges to drain, and alerts to watch.
+    cluster.add(HaProxy::new("haproxy").on(NODES).postgres(&pg));
+    let web = web.env("DATABASE_URL", pg.primary().dsn("app"));
+    let web = cluster.add(web.migrate(["migrate"]));
+    cluster.add(
+        Nginx::new("edge")
+            .on(NODES)
+            .certificate(Certificate::new("web").covers("shop.example.com"))
+            .serves(VirtualHost::new("shop.example.com").route("/", web.http())),
+    );
+    cluster.add(Prometheus::new("prometheus").on([hosts::NODE_1]));
     cluster
 }
 

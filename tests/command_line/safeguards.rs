@@ -87,11 +87,16 @@ const JOURNAL: &str = r#"{"began":"2027-01-01 10:00:00","id":"restore pg","title
 const HOSTS: [&str; 3] = ["node-1", "node-2", "node-3"];
 
 /// `shop`, deployed on mock hosts. pg-1 is the primary.
-struct Rig(Place);
+pub(crate) struct Rig(pub(crate) Place, &'static str);
 
 impl Rig {
     fn new() -> Self {
-        let rig = Self(Place::empty());
+        Self::of("SAFEGUARDS")
+    }
+
+    /// With the clusters that `program.rs` describes for this variable.
+    pub(crate) fn of(variable: &'static str) -> Self {
+        let rig = Self(Place::empty(), variable);
         fs::create_dir(rig.0.dir()).unwrap();
         for tool in "curl df docker getent hostname ip nft ssh sshd sudo systemctl".split(' ') {
             let path = format!("../tools/{tool}");
@@ -101,6 +106,13 @@ impl Rig {
         for store in ["shop/.env", "shop/local/secrets/.env"] {
             rig.0.write(store, "PG_SOURCE_APP_PASSWORD=of-the-source\n");
         }
+        let mut certificate = Command::new("sh");
+        certificate.arg("-ec").arg(
+            "mkdir -p generated/shop/provided/web; cd generated/shop/provided/web
+            openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 90 -subj /CN=shop \
+                -addext subjectAltName=DNS:shop.example.com -keyout tls.key -out tls.crt",
+        );
+        assert!(variable != "RELEASE" || rig.run(certificate).0);
         for typed in ["gen", "secrets shop"] {
             let (is_done, said) = rig.run(rig.0.command(typed));
             assert!(is_done, "{said}");
@@ -127,23 +139,28 @@ impl Rig {
         rig
     }
 
-    /// Whether it has succeeded, and what it has printed.
-    fn run(&self, mut command: Command) -> (bool, String) {
+    /// A command that finds the mocks.
+    pub(crate) fn inside(&self, mut command: Command) -> Command {
         let (root, path) = (self.0.root.path(), std::env::var("PATH").unwrap());
         command
             .current_dir(root)
             .env("PATH", format!("{}/tools:{path}", root.display()))
             .env("RIG", root)
-            .env("SAFEGUARDS", "1")
+            .env(self.1, "1")
             .env_remove("HOST")
             .env_remove("CI");
-        let output = command.output().unwrap();
+        command
+    }
+
+    /// Whether it has succeeded, and what it has printed.
+    fn run(&self, command: Command) -> (bool, String) {
+        let output = self.inside(command).output().unwrap();
         let said = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
         (output.status.success(), said)
     }
 
     /// Does some work while the rig has these files.
-    fn with<T>(&self, files: &[(String, String)], work: impl FnOnce() -> T) -> T {
+    pub(crate) fn with<T>(&self, files: &[(String, String)], work: impl FnOnce() -> T) -> T {
         for (path, text) in files {
             self.0.write(&format!("../{path}"), text);
         }
@@ -168,7 +185,7 @@ impl Rig {
     }
 
     /// What Docker was told to stop or start since the last call.
-    fn changes(&self) -> String {
+    pub(crate) fn changes(&self) -> String {
         let path = self.0.root.path().join("changes");
         let changes = fs::read_to_string(&path).unwrap_or_default();
         fs::write(path, "").unwrap();
@@ -233,7 +250,7 @@ fn stops_pg(line: &str) -> bool {
     restarts || line.contains("the members on ") || line.contains("outage: pg ")
 }
 
-fn flags(prefix: &str, members: &str) -> Vec<(String, String)> {
+pub(crate) fn flags(prefix: &str, members: &str) -> Vec<(String, String)> {
     let paths = members
         .split(' ')
         .map(|member| format!("{prefix}.{member}"));

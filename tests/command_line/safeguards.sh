@@ -1,5 +1,5 @@
 #!/bin/sh
-# The programs of three hosts, for safeguards.rs. Each host's /opt/lurus is a folder in $RIG, where files also say what is wrong.
+# The programs of three hosts, for safeguards.rs and release.rs. Each host's /opt/lurus is a folder in $RIG, where files also say what is wrong.
 # For another login shell, such as zsh, commands would arrive encoded, and their paths would stay those of this machine.
 export SHELL=/bin/sh
 
@@ -58,6 +58,7 @@ docker() {
         *' exec '*'list -f json'* | *' exec '*/cluster*) gates ;;
         *' exec '*/patroni/differences.sh*) [ ! -e "$RIG/differences" ] || cat "$RIG/differences" ;;
         *' exec '* | *' run '*) ;;
+        *' compose '*' ps '*ExitCode*) containers | awk '{ print $1 ":" $2 "::0" }' ;;
         *' up '* | *' stop '* | *' start '* | *' restart '*) echo "$*" >>"$RIG/changes" ;;
         *' version '*) echo 28.0.0 ;;
         *' config --format json '*) cat "$RIG/compose.json" ;;
@@ -65,6 +66,7 @@ docker() {
         ' ps '*'{{.ID}}'*) listing ;;
         ' ps '*'{{.State}} {{.Image}}'*) containers | cut -d ' ' -f 1-3 | sed 's/ unhealthy / running /' ;;
         ' ps '*config-hash*) containers | awk '{ print $1, ($4 == "older" ? "older" : "hash"), "28.0.0" }' ;;
+        ' inspect '*RestartCount*) echo running:0 ;;
         ' inspect '*State.Health*) echo running:healthy:0 ;;
     esac
 }
@@ -73,12 +75,18 @@ case ${0##*/} in
     docker) docker "$@" ;;
     sudo) [ "$1" != -n ] || shift; exec "$@" ;;
     hostname) echo 10.0.0.1"${HOST#node-}" 10.0.1.1"${HOST#node-}" 10.0.2.1"${HOST#node-}" ;;
+    # For release.rs, a new instance answers at the third try.
+    curl) ! grep -qs " up .* web-${HOST#node-}\$" "$RIG/changes" || { echo >>"$RIG/polls.$HOST" && [ "$(wc -l <"$RIG/polls.$HOST")" -ge 3 ]; } ;;
     df) printf '\n/ 999999999 0 999999999\n' ;;
     ssh)
         while case $1 in -G | -O) exit ;; -o) shift ;; -*) ;; *) false ;; esac; do shift; done
         export HOST="$1"
         shift
         [ ! -e "$RIG/down.$HOST" ] || { echo "No route to host" >&2 && exit 255; }
+        if [ -d "$RIG/waiting" ]; then
+            printf '%s\n' "$$ $HOST $*" >>"$RIG/calls"
+            mkfifo "$RIG/waiting/$$" && read -r _ <"$RIG/waiting/$$"
+        fi
         inside() { sed "s|/opt/lurus|$RIG/$HOST|g"; }
         line=$(printf %s "$*" | inside)
         case $line in
@@ -88,6 +96,8 @@ case ${0##*/} in
                 printf '%s\n' "$script" | sh -c "$line" | sed "s|^$RIG/$HOST|/opt/lurus|"
                 ;;
             # The host's script would set up this machine.
+            *'sh -s on-host') inside | sed 's|sh [^ ]*/rollout\.sh|true|g' | sh -c "$line" ;;
+            *' tar -'*) sh -c "$(printf %s "$line" | sed 's|; sh [^ ]*/rollout\.sh|; :|')" ;;
             *rollout.sh* | *'sh -s'*) ;;
             *) exec sh -c "$line" ;;
         esac

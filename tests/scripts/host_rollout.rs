@@ -684,3 +684,17 @@ fn an_issued_certificate_outlives_the_folder_of_the_cluster() {
         fs::remove_dir_all(home.path().join(HOME).join("provided")).unwrap();
     }
 }
+
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
+fn a_member_is_started_from_older_files_only_if_they_were_replaced() {
+    let home = Home::new(r#"case $* in *" up "*) echo "$*" >> "$ROOT/started" ;; esac"#);
+    home.says("put");
+    home.receives();
+    assert!(home.does(&["revert", "web-1"]));
+    assert_eq!(home.text("started"), None);
+    home.says("take");
+    assert!(home.does(&["revert", "web-1"]));
+    let started = home.text("started").unwrap();
+    assert!(started.ends_with("before/docker-compose.yml up -d --no-deps web-1\n"));
+}

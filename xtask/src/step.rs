@@ -7,6 +7,7 @@ mod restart;
 mod subject;
 mod watch;
 
+use std::mem::take;
 use std::time::Duration;
 
 use lurus_spec::literal::Name;
@@ -30,6 +31,10 @@ pub(crate) struct Stage {
     pub(crate) restarts: Vec<Name>,
     /// What is done if one of its steps fails, before the command stops.
     pub(crate) undo: Vec<Step>,
+    /// What its steps share, such as one drain for all. No check may come between these and the stage, so they are
+    /// [unfolded](Self::unfolded) only after the checks are in place.
+    pub(crate) before: Vec<Stage>,
+    pub(crate) after: Vec<Stage>,
 }
 
 impl Stage {
@@ -54,6 +59,17 @@ impl Stage {
         self.steps.extend(other.steps);
         self.notes.extend(other.notes);
         self.restarts.extend(other.restarts);
+    }
+
+    /// The stages that run for it. Its members have restarted only when the last has succeeded.
+    pub(crate) fn unfolded(mut self) -> Vec<Self> {
+        let (mut all, mut after) = (take(&mut self.before), take(&mut self.after));
+        if let Some(last) = after.last_mut() {
+            last.restarts = take(&mut self.restarts);
+        }
+        all.push(self);
+        all.extend(after);
+        all
     }
 
     pub(crate) fn of(steps: Vec<Step>) -> Self {

@@ -49,9 +49,11 @@ line=$(printf %s "$*" | inside)
 case $line in
     *"rollout.sh take"* | *"rollout.sh put"*) cp -R "$files.state/next/." "$files" ;;
     *"rollout.sh done"*) rm -r "$files.state/next" ;;
-    *" tar -"*) [ ! -e "$HOME/host/full" ] && sh -c "$line" ;;
+    *" tar -"*) [ ! -e "$HOME/host/full" ] && sh -c "$(printf %s "$line" | sed 's|; sh [^ ]*rollout.sh|; :|')" ;;
     *rollout.sh*) ;;
     *"sh -s observe"*) inside | sh -c "$line" | sed "s|^$HOME/host|/opt/lurus|" ;;
+    # Its lines call this mock again.
+    *"sh -s on-host") sed '/^ssh() /d' | sh ;;
     *"sh -s"*) ;;
     *) sh -c "$line" ;;
 esac

@@ -114,7 +114,7 @@ mod tests {
             let line = format!("{clock}; ready '{states}' lurus-shop a pg-1 pg-2");
             run(&line, &[("a", &members)]).0
         };
-        assert!(include_str!("functions.sh").contains(Container::STATES));
+        assert!(include_str!("waits.sh").contains(Container::STATES));
         assert!(is_ready(&[Server], "pg-2:running::0"));
         for other in ["running:starting:0", "running:unhealthy:0", "exited::0"] {
             assert!(!is_ready(&[Server], &format!("pg-2:{other}")), "{other}");

@@ -25,16 +25,23 @@ has_stayed_up() {
     stays_up "$@"
 }
 
+save_restarts() { echo "$2" >"${LURUS_RUN_DIR:?}/restarts.$1"; }
+
 # note_restarts PROJECT HOST MEMBER: remembers the restart count of an instance that has become ready.
 note_restarts() {
     project=$1 host=$2
-    state=$(run_state "$3") && echo "${state##*:}" >"${LURUS_RUN_DIR:?}/restarts.$project.$3"
+    state=$(run_state "$3") && save_restarts "$project.$3" "${state##*:}"
 }
 
 # keeps_running PROJECT HOST MEMBER SECONDS: fails if an instance has crashed since `note_restarts`, or does within so long.
 keeps_running() {
-    project=$1 host=$2 end=$(($(date +%s) + $4))
-    read -r noted <"${LURUS_RUN_DIR:?}/restarts.$project.$3" || return 75
+    read -r noted <"${LURUS_RUN_DIR:?}/restarts.$1.$3" || return 75
+    if [ -n "$2" ] && [ "$4" -gt 0 ]; then on_host "$2" 0 -- "keeps_restarts $* $noted"; else keeps_restarts "$@" "$noted"; fi
+}
+
+# keeps_restarts PROJECT HOST MEMBER SECONDS COUNT
+keeps_restarts() {
+    project=$1 host=$2 end=$(($(date +%s) + $4)) noted=$5
     while true; do
         state=$(run_state "$3") || return
         # A login script may print something first.

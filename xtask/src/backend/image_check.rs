@@ -30,17 +30,8 @@ fn samples(plan: &Plan, is_wanted: impl Fn(&Member) -> bool) -> Vec<(&Workload, 
 pub(crate) fn on_host(plan: &Plan, host: &str, starting: &[&str]) -> Option<Step> {
     let members = samples(plan, |member| starting.contains(&member.name.as_str()));
     let members = Vec::from_iter(members.into_iter().map(|(_, member)| member)).join(" ");
-    let line = format!(
-        "ssh {host} sudo sh {}/next/{CHECK_IMAGES} {members}",
-        Hosts::state_folder(plan)
-    );
-    let architecture = Hosts::roll(plan, host, &format!("check-architecture {members}"));
-    (!members.is_empty()).then(|| {
-        Step::new(
-            Action::CheckImages(host.to_string()),
-            vec![architecture, line],
-        )
-    })
+    let line = Hosts::check_images(plan, host, &members);
+    (!members.is_empty()).then(|| Step::new(Action::CheckImages(host.to_string()), vec![line]))
 }
 
 /// The stage for this machine, which also pulls the images. `file` is the compose file of the cluster.

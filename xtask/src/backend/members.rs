@@ -7,7 +7,7 @@ use lurus_spec::targets::hosts::quoted;
 
 use super::runtime::{Readiness, Runtime, restart_time};
 use super::{crashes, drain};
-use crate::step::{Action, Outgoing, Reason, Restart, Step, Subject, leads};
+use crate::step::{Action, Outgoing, Reason, Restart, Stage, Step, Subject, leads};
 
 pub(crate) struct RestartSteps<'a> {
     pub(crate) runtime: &'a dyn Runtime,
@@ -37,29 +37,89 @@ impl RestartSteps<'_> {
         )
     }
 
-    /// Everything that happens to the members of one host.
-    pub(crate) fn step(&self, unit: &[Restart<'_>]) -> Step {
-        let (runtime, first) = (self.runtime, unit[0]);
-        let mut lines = runtime.deliver(first.host(), first.reason);
-        lines.extend(unit.iter().filter_map(|one| self.switchover(one)));
+    /// The stage in which these units restart at the same time. Each has members of one host.
+    pub(crate) fn stage(&self, units: &[Vec<Restart<'_>>]) -> Stage {
+        let routed = units.iter().filter(|unit| !self.take_out(unit).is_empty());
+        let is_drained_at_once = routed.count() > 1;
+        let steps = units.iter().map(|unit| match is_drained_at_once {
+            true => self.step(unit, Vec::new(), Vec::new()),
+            false => self.step(unit, self.take_out(unit), self.put_back(unit)),
+        });
+        let all = units.concat();
+        let mut stage = Stage {
+            undo: all.iter().filter_map(|one| self.roll_back(one)).collect(),
+            ..Stage::of(steps.collect())
+        };
+        if is_drained_at_once {
+            // A load balancer reloads for each call.
+            let serving = Vec::from_iter(all.iter().copied().filter(Restart::is_serving));
+            let members = serving.iter().filter(|one| self.drains(one));
+            let members = members.map(|one| Subject::of(one.workload, one.member));
+            let drain = Step::new(Action::Drain(members.collect()), self.take_out(&all));
+            let times = all.iter().map(|one| restart_time(one.workload, Some(0)));
+            stage.before.push(Stage {
+                undo: vec![self.end_drain(&serving)],
+                ..drain.allowing(times.max().unwrap_or(0)).alone()
+            });
+            stage.after.push(Stage {
+                undo: stage.undo.clone(),
+                ..self.end_drain(&all).alone()
+            });
+        }
+        stage
+    }
+
+    fn take_out(&self, members: &[Restart<'_>]) -> Vec<String> {
+        let runtime = self.runtime;
+        let serving = members
+            .iter()
+            .filter(|one| one.is_serving() && self.drains(one));
+        let serving = Vec::from_iter(serving.map(|one| one.member));
         let (target, plan, down) = (runtime.target(), runtime.plan(), runtime.down_hosts());
-        let drained = || unit.iter().filter(|one| self.drains(one));
-        let serving = drained().filter(|one| one.is_serving());
-        let serving: Vec<&Member> = serving.map(|one| one.member).collect();
-        lines.extend(drain::take_out(target, plan, &serving, down));
-        lines.extend(runtime.restart(unit));
-        if first.reason != Reason::ExpiredCertificates {
-            lines.extend(runtime.wait(unit));
-            lines.extend(unit.iter().filter_map(|one| crashes::note(runtime, one)));
+        drain::take_out(target, plan, &serving, down)
+    }
+
+    /// Also those that were down: a failed release may have left them drained.
+    fn put_back(&self, members: &[Restart<'_>]) -> Vec<String> {
+        let runtime = self.runtime;
+        let drained = members.iter().filter(|one| self.drains(one));
+        let drained = Vec::from_iter(drained.map(|one| one.member));
+        let (target, plan, down) = (runtime.target(), runtime.plan(), runtime.down_hosts());
+        drain::put_back(target, plan, &drained, down)
+    }
+
+    fn end_drain(&self, members: &[Restart<'_>]) -> Step {
+        let drained = members.iter().filter(|one| self.drains(one));
+        let names = drained.map(|one| one.name().to_owned());
+        Step::new(Action::EndDrain(names.collect()), self.put_back(members))
+    }
+
+    /// Everything that happens to the members of one host, with the lines that drain them and those that end that.
+    fn step(&self, unit: &[Restart<'_>], take_out: Vec<String>, put_back: Vec<String>) -> Step {
+        let (runtime, first) = (self.runtime, unit[0]);
+        let is_awaited = first.reason != Reason::ExpiredCertificates;
+        let deliver = runtime.deliver(first.host(), first.reason);
+        let switchovers = Vec::from_iter(unit.iter().filter_map(|one| self.switchover(one)));
+        let (restart, mut waits) = (runtime.restart(unit), Vec::new());
+        if is_awaited {
+            waits.extend(runtime.wait(unit));
+            waits.extend(unit.iter().filter_map(|one| crashes::note(runtime, one)));
+        }
+        let mut lines = match unit.iter().find(|one| one.is_release()) {
+            Some(released) => {
+                let replace = runtime.together(released, [deliver, restart].concat(), waits);
+                [switchovers, take_out, replace].concat()
+            }
+            None => [deliver, switchovers, take_out, restart, waits].concat(),
+        };
+        if is_awaited {
             // Peers and clients need a moment to notice that it is back.
             let running = unit.iter().filter(|one| one.is_running);
             let settles = running.map(|one| one.workload.settles.as_secs()).max();
             let settles = settles.filter(|seconds| *seconds > 0);
             lines.extend(settles.map(|seconds| format!("sleep {seconds}")));
             lines.extend(unit.iter().filter_map(|one| self.switch_back(one)));
-            // Also one that was down: a failed release may have left it drained.
-            let members: Vec<&Member> = drained().map(|one| one.member).collect();
-            lines.extend(drain::put_back(target, plan, &members, down));
+            lines.extend(put_back);
         }
         let members = unit.iter().map(|one| Outgoing {
             member: Subject::of(one.workload, one.member),

@@ -59,6 +59,16 @@ pub(crate) trait Runtime: Sync {
     /// The lines that wait until these members are ready.
     fn wait(&self, members: &[Restart<'_>]) -> Vec<String>;
 
+    /// The lines that make changes on the host of a released instance and then wait there, in as few calls as the target allows.
+    fn together(
+        &self,
+        _released: &Restart<'_>,
+        changes: Vec<String>,
+        waits: Vec<String>,
+    ) -> Vec<String> {
+        [changes, waits].concat()
+    }
+
     /// The lines that start a member from the files that it ran with before, and wait for it; none if the target does not keep those.
     fn revert(&self, _member: &Restart<'_>) -> Vec<String> {
         Vec::new()

@@ -1,5 +1,8 @@
 //! The shell in which lines run.
 
+#[cfg(test)]
+mod tests;
+
 use std::collections::BTreeSet;
 
 use camino::Utf8Path;
@@ -9,14 +12,29 @@ use lurus_spec::targets::hosts::quoted;
 use crate::backend::advice::Advisor;
 use crate::system::remote;
 
-/// Functions that lines call.
+/// The functions that lines may also call through `on_host`.
+macro_rules! portable_functions {
+    () => {
+        concat!(
+            include_str!("../system/remote/processes.sh"),
+            include_str!("calls.sh"),
+            include_str!("waits.sh"),
+            include_str!("crashes.sh")
+        )
+    };
+}
+
+/// Functions that lines call. A shell cannot print its functions, so `host_functions` has the text of those that `on_host` sends.
 pub(crate) const FUNCTIONS: &str = concat!(
-    include_str!("../system/remote/processes.sh"),
-    include_str!("calls.sh"),
+    portable_functions!(),
     include_str!("functions.sh"),
-    include_str!("crashes.sh"),
     include_str!("lock.sh"),
-    include_str!("served.sh")
+    include_str!("served.sh"),
+    include_str!("on_host.sh"),
+    "host_functions() {\ncat <<'HOST_FUNCTIONS'\n",
+    portable_functions!(),
+    include_str!("on_host_prelude.sh"),
+    "HOST_FUNCTIONS\n}\n"
 );
 
 /// How lines run.

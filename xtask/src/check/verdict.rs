@@ -81,7 +81,7 @@ pub(crate) fn check(
         verdict.replay_undo(&state, &mut stage);
         verdict.replay(&mut state, &mut stage);
         gates.pass(&mut state, &stage);
-        checked.push(stage);
+        checked.extend(stage.unfolded());
     }
     refuse(verdict.refusals)?;
     checked.retain(|stage| stage.steps.iter().any(|step| !step.is_blank_check()));

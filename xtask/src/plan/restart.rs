@@ -92,10 +92,7 @@ impl RollingRestart<'_> {
             notes: Vec::from_iter(waiver),
             watch: watch.filter(|_| all().any(Restart::is_serving)),
             restarts: all().map(|one| one.member.name.clone()).collect(),
-            undo: all()
-                .filter_map(|one| self.backend().roll_back(one))
-                .collect(),
-            ..Stage::of(units.iter().map(|unit| self.backend().step(unit)).collect())
+            ..self.backend().stage(units)
         }
     }
 

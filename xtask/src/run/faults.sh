@@ -34,6 +34,7 @@ restart() {
 ssh() {
     number=${1#node-}
     case $* in
+        *' sh -s on-host') call=script ;;
         */switchover*) call=switchover ;;
         */leader*) call=leads ;;
         *promtool*) call=alerts ;;
@@ -69,6 +70,8 @@ ssh() {
 
     read -r primary <primary
     case $call in
+        # Each call in it may fail or hang too, as Docker may.
+        script) (eval "$(sed '1,/^host_script=/d')") ;;
         leads) [ "$member" = "$primary" ] ;;
         switchover) [ "$member" != "$primary" ] || echo "pg-$((number % 3 + 1))" >primary ;;
         alerts) : >is.unwatched ;;

@@ -20,6 +20,7 @@ impl ExpectedOutput {
         include_str!("remote/processes.sh"),
         include_str!("../backend/calls.sh"),
         include_str!("../backend/functions.sh"),
+        include_str!("../backend/waits.sh"),
         include_str!("../backend/crashes.sh")
     );
 

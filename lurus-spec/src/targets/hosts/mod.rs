@@ -284,7 +284,7 @@ impl Target for Hosts {
 impl Hosts {
     /// The command that replaces the files on a host with the current ones.
     pub(crate) fn bring(plan: &Plan, host: &str) -> String {
-        let send = Hosts::send(plan, host, "settings.txt");
+        let send = Hosts::send(plan, host, "settings.txt", None);
         format!("{send} && {}", Hosts::roll(plan, host, "put"))
     }
 

@@ -9,7 +9,7 @@ use serde::Serialize;
 use crate::file_tree::{File, FileTree, digest, header};
 use crate::literal::{HostName, Name};
 use crate::plan::{Member, Plan, Workload, told_by_tasks};
-use crate::targets::compose::{Container, ServiceKind};
+use crate::targets::compose::{CHECK_IMAGES, Container, ServiceKind};
 use crate::targets::hosts::machine::Machine;
 use crate::targets::hosts::{Hosts, baseline, images, names, state, task};
 use crate::targets::{packet_filter, shell};
@@ -226,10 +226,21 @@ fn common(plan: &Plan, names: &str) -> Common {
 
 impl Hosts {
     /// The command that brings the files of a host to it, beside those that it runs with, and a file of the whole cluster with them.
-    pub fn send(plan: &Plan, host: &str, beside: &str) -> String {
+    /// It then says `word`, if there is one, to the script among them.
+    pub fn send(plan: &Plan, host: &str, beside: &str, word: Option<&str>) -> String {
         let (folder, state) = (&plan.folder, Hosts::state_folder(plan));
+        let then = word.map(|word| format!("; sh {state}/next/{SCRIPT} {word} </dev/null"));
+        let then = then.unwrap_or_default();
         format!(
-            "tar -cf - -C generated/{folder} {beside} -C hosts/{host} . | ssh {host} 'sudo sh -ec \"install -d -m 700 {state}; cd {state}; rm -rf next; mkdir next; cd next; {UNPACK}\"'"
+            "tar -cf - -C generated/{folder} {beside} -C hosts/{host} . | ssh {host} 'sudo sh -ec \"install -d -m 700 {state}; cd {state}; rm -rf next; mkdir next; cd next; {UNPACK}{then}\"'"
+        )
+    }
+
+    /// The command that compares the images of these members with the host's architecture, and then with the description.
+    pub fn check_images(plan: &Plan, host: &str, members: &str) -> String {
+        let next = format!("{}/next", Hosts::state_folder(plan));
+        format!(
+            "ssh {host} 'sudo sh -ec \"sh {next}/{SCRIPT} check-architecture {members}; sh {next}/{CHECK_IMAGES} {members}\"'"
         )
     }
 

@@ -132,6 +132,20 @@ impl Runtime for OnHosts<'_> {
         lines.collect()
     }
 
+    fn together(
+        &self,
+        released: &Restart<'_>,
+        changes: Vec<String>,
+        waits: Vec<String>,
+    ) -> Vec<String> {
+        let seconds = start_limit(released.workload, self.patience).to_string();
+        let mut words = vec!["on_host", released.host(), &seconds];
+        words.extend(changes.iter().map(String::as_str));
+        words.push("--");
+        words.extend(waits.iter().map(String::as_str));
+        vec![quoted(&words)]
+    }
+
     fn revert(&self, one: &Restart<'_>) -> Vec<String> {
         let (plan, host) = (self.plan, one.host());
         let revert = Hosts::roll(plan, host, &format!("revert {}", one.name()));

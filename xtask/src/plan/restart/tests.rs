@@ -6,7 +6,7 @@ use crate::backend::runtime;
 use crate::check::{Exception, State, check};
 use crate::fixture::minimal;
 use crate::observe::alerts::Alerts;
-use crate::step::Reason;
+use crate::step::{Reason, Step};
 use crate::system::target::On;
 
 const TARGETS: [On; 3] = [On::Hosts, On::K3s, On::Local];
@@ -124,19 +124,53 @@ fn an_instance_is_drained_for_every_reason_and_only_a_release_is_rolled_back() {
     };
     for on in [On::Hosts, On::Local] {
         for reason in REASONS {
-            let stage = gateway.stages(compiled, on, reason).remove(0);
-            let lines = &stage.steps[0].lines;
+            let stages = gateway.stages(compiled, on, reason);
+            let batch = stages.iter().take_while(|stage| !stage.is_read_only());
+            let steps = Vec::from_iter(batch.flat_map(|stage| &stage.steps));
+            let lines = Vec::from_iter(steps.iter().flat_map(|step| &step.lines));
             let at = |word: &str| lines.iter().position(|line| line.contains(word)).unwrap();
             // Behind Caddy, which needs a moment to see it again.
-            assert!(at(" drain ") < at(" gateway-1"), "{lines:#?}");
+            assert!(at(" drain ") < at("/proc/net/tcp"), "{lines:#?}");
+            assert!(lines[at(" drain ")].contains(" 0 caddy-1"), "{lines:#?}");
+            assert!(at("/proc/net/tcp") < at(" gateway-2"), "{lines:#?}");
             assert_eq!(at(" enable "), lines.len() - 1, "{lines:#?}");
             assert!(lines[at(" enable ")].contains(" 6 caddy-1"), "{lines:#?}");
             let is_undone = matches!(on, On::Hosts) && reason == Reason::Changed;
-            assert_eq!(!stage.undo.is_empty(), is_undone);
+            let mut restarts = stages.iter().filter(|stage| !stage.effects().is_empty());
+            assert_eq!(!restarts.next_back().unwrap().undo.is_empty(), is_undone);
         }
     }
     let store = PG.stages(compiled, On::Hosts, Reason::Changed);
     assert!(store.iter().all(|stage| stage.undo.is_empty()));
+}
+
+#[test]
+fn each_edge_reloads_once_to_drain_a_batch_and_once_to_end_that() {
+    let hosts = ["a", "b", "c", "d", "e", "f", "g", "h"];
+    let hosts = Vec::from_iter(hosts.into_iter().zip(11..));
+    let description = crate::fixture::template::placed(&hosts, 1);
+    let web = Case {
+        group: "web",
+        leaders: &[],
+        ..PG
+    };
+    let stages = web.stages(&description.compiled[0], On::Hosts, Reason::Changed);
+    let ids = |steps: &[Step]| Vec::from_iter(steps.iter().map(|step| step.action.id())).join(" ");
+    let batch = stages[..3].iter();
+    let rollback = "roll-back/web-1 roll-back/web-2";
+    assert_eq!(
+        Vec::from_iter(batch.map(|stage| [ids(&stage.steps), ids(&stage.undo)])),
+        [
+            ["drain", "end-drain"],
+            ["restart/web-1 restart/web-2", rollback],
+            ["end-drain", rollback]
+        ]
+    );
+    assert_eq!(order(&stages)[2], "web-1 web-2");
+    let steps = stages.iter().flat_map(|stage| &stage.steps);
+    let lines = String::from_iter(steps.flat_map(|step| step.lines.clone()));
+    assert_eq!(lines.matches("edge-1-1 sh -c").count(), 4 * 2);
+    assert!(lines.contains(" 60 web-1 web-2") && lines.contains(" 0 web-1 web-2"));
 }
 
 #[test]

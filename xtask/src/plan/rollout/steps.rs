@@ -20,7 +20,7 @@ use super::lists::ListChange;
 use super::stages::Builder;
 use super::{certificates, membership};
 use crate::backend::drain;
-use crate::backend::runtime::{ANY, keeps_up, ready, serves, set_up};
+use crate::backend::runtime::{ANY, Runtime as _, keeps_up, ready, serves, set_up};
 use crate::changes::phases::{Turn, Update};
 use crate::changes::proxies::watches;
 use crate::check::healthy;
@@ -36,11 +36,8 @@ impl<'p> Builder<'p> {
     pub(super) fn send_files(&mut self) {
         let send = self.hosts.iter().map(|(host, facts)| {
             // The next rollout has to know what the hosts were described as.
-            let mut lines = vec![Hosts::send(self.plan, host, NAME)];
-            if facts.has_engine {
-                lines.push(Hosts::roll(self.plan, host, "judge"));
-            }
-            Step::new(Action::SendFiles(host.to_string()), lines)
+            let line = Hosts::send(self.plan, host, NAME, facts.has_engine.then_some("judge"));
+            Step::new(Action::SendFiles(host.to_string()), vec![line])
         });
         let mut send = Stage::of(send.collect());
         let moving = self
@@ -456,7 +453,11 @@ impl<'p> Builder<'p> {
             // Docker may not know yet what their own checks have said.
             let started = self.started.get(*host).into_iter().flatten();
             let started: Vec<&str> = started.map(String::as_str).collect();
-            lines.extend(ready(self.plan, host, &started, ANY));
+            let waits = Vec::from_iter(ready(self.plan, host, &started, ANY));
+            lines.extend(match self.released.iter().find(|one| one.host() == *host) {
+                Some(released) => self.runtime.together(released, Vec::new(), waits),
+                None => waits,
+            });
             // Before `done`, so that the next rollout repeats a renewal that failed.
             lines.extend(verifications.get(*host).into_iter().flatten().cloned());
             lines.push(Hosts::roll(self.plan, host, "done"));
