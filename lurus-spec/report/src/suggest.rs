@@ -10,7 +10,7 @@ const MOST: usize = 5;
 pub fn nearest<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let (length, is_plain, counts) = (word.len(), word.is_ascii(), counted(word));
     let word = letters(word);
-    let mut allowed = (word.len() / 3).clamp(1, MOST);
+    let mut allowed = (word.chars().count() / 3).clamp(1, MOST);
     let mut best = None;
     for candidate in known {
         // Thousands of names are compared: their length and the letters in them rule out nearly all.
@@ -19,7 +19,7 @@ pub fn nearest<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) -> Opti
         if !is_as_long || apart(&counts, &counted(candidate)) > allowed {
             continue;
         }
-        let distance = distance(&word, &letters(candidate));
+        let distance = strsim::osa_distance(&word, &letters(candidate));
         if distance <= allowed {
             best = Some(candidate);
             let Some(nearer) = distance.checked_sub(1) else {
@@ -32,7 +32,7 @@ pub fn nearest<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) -> Opti
 }
 
 /// The letters of a word, in lower case.
-fn letters(text: &str) -> Vec<char> {
+fn letters(text: &str) -> String {
     text.chars().flat_map(char::to_lowercase).collect()
 }
 
@@ -57,26 +57,6 @@ fn apart(a: &[u8; 32], b: &[u8; 32]) -> usize {
         pairs.map(|(a, b)| usize::from(a.saturating_sub(*b))).sum()
     };
     more(a, b).max(more(b, a))
-}
-
-/// The edit distance between two words.
-fn distance(a: &[char], b: &[char]) -> usize {
-    let mut before = Vec::new();
-    let mut last: Vec<usize> = (0..=b.len()).collect();
-    for i in 0..a.len() {
-        let mut row = vec![i + 1];
-        for j in 0..b.len() {
-            let replaced = last[j] + usize::from(a[i] != b[j]);
-            let mut least = replaced.min(last[j + 1] + 1).min(row[j] + 1);
-            if i > 0 && j > 0 && a[i] == b[j - 1] && a[i - 1] == b[j] {
-                let swapped: &Vec<usize> = &before;
-                least = least.min(swapped[j - 1] + 1);
-            }
-            row.push(least);
-        }
-        before = std::mem::replace(&mut last, row);
-    }
-    last[b.len()]
 }
 
 #[cfg(test)]
