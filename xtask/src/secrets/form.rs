@@ -1,54 +1,56 @@
 //! Generates and recognizes keys of a given form.
 
+use base64::alphabet::{STANDARD, URL_SAFE};
+use base64::engine::general_purpose::{GeneralPurpose, PAD};
+use base64::prelude::{BASE64_STANDARD, BASE64_URL_SAFE, Engine as _};
 use lurus_spec::model::KeyForm;
 
 use crate::system::outcome::Failure;
 
-const HEX: &[u8] = b"0123456789abcdef";
-const BASE64: &[u8] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-const BASE64_URL: &[u8] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-
-/// The characters of a form, how many of them a key has, and how many `=` follow.
-fn shape(form: KeyForm) -> (&'static [u8], usize, usize) {
-    let base64 = |alphabet, bytes: usize| (alphabet, (bytes * 4).div_ceil(3), (3 - bytes % 3) % 3);
+/// A key from the random source of the system.
+pub(super) fn generate(form: KeyForm) -> Result<String, Failure> {
     match form {
-        KeyForm::Hex(digits) => (HEX, digits, 0),
-        KeyForm::Alphanumeric(characters) => (&BASE64[..62], characters, 0),
-        KeyForm::Base64(bytes) => base64(BASE64, bytes),
-        KeyForm::Base64Url(bytes) => base64(BASE64_URL, bytes),
+        KeyForm::Hex(digits) => characters(digits, |c| matches!(c, b'0'..=b'9' | b'a'..=b'f')),
+        KeyForm::Alphanumeric(length) => characters(length, u8::is_ascii_alphanumeric),
+        KeyForm::Base64(length) => Ok(BASE64_STANDARD.encode(bytes(length)?)),
+        KeyForm::Base64Url(length) => Ok(BASE64_URL_SAFE.encode(bytes(length)?)),
     }
 }
 
-/// A key from the random source of the system.
-pub(super) fn generate(form: KeyForm) -> Result<String, Failure> {
-    let (alphabet, length, padding) = shape(form);
-    // Higher bytes are skipped, so that every character is equally likely.
-    let fair = 256 - 256 % alphabet.len();
-    let mut drawn: Vec<usize> = Vec::with_capacity(length);
-    while drawn.len() < length {
-        let mut bytes = [0; 64];
-        getrandom::fill(&mut bytes).map_err(|error| {
-            Failure::Machine(format!("cannot get random bytes from the system: {error}"))
-        })?;
-        let bytes = bytes.into_iter().map(usize::from);
-        let indices = bytes.filter(|byte| *byte < fair);
-        drawn.extend(indices.map(|byte| byte % alphabet.len()));
+fn bytes(length: usize) -> Result<Vec<u8>, Failure> {
+    let mut bytes = vec![0; length];
+    getrandom::fill(&mut bytes).map_err(|error| {
+        Failure::Machine(format!("cannot get random bytes from the system: {error}"))
+    })?;
+    Ok(bytes)
+}
+
+/// Other bytes are skipped, so that every character is equally likely.
+fn characters(length: usize, is_allowed: fn(&u8) -> bool) -> Result<String, Failure> {
+    let mut key = String::new();
+    while key.len() < length {
+        key.extend(bytes(256)?.into_iter().filter(is_allowed).map(char::from));
     }
-    drawn.truncate(length);
-    // Strict decoders refuse base64 whose last character has bits that belong to no byte.
-    if let Some(last) = drawn.last_mut() {
-        *last &= usize::MAX << (2 * padding);
-    }
-    let characters = drawn.into_iter().map(|index| char::from(alphabet[index]));
-    Ok(characters.collect::<String>() + &"=".repeat(padding))
+    key.truncate(length);
+    Ok(key)
 }
 
 /// Whether a value has this form. Hex digits may be capitals.
 pub(super) fn has_form(value: &str, form: KeyForm) -> bool {
-    let (alphabet, length, padding) = shape(form);
-    let fits = |byte: u8| alphabet.contains(&byte.to_ascii_lowercase());
-    let body = value.strip_suffix(&"=".repeat(padding));
-    body.is_some_and(|body| body.len() == length && body.bytes().all(fits))
+    let consists_of = |length, is_allowed: fn(&u8) -> bool| {
+        value.len() == length && value.as_bytes().iter().all(is_allowed)
+    };
+    // Most decoders ignore the bits of the last character that belong to no byte.
+    let decodes_to = |length, alphabet| {
+        let engine = GeneralPurpose::new(alphabet, PAD.with_decode_allow_trailing_bits(true));
+        engine.decode(value).is_ok_and(|key| key.len() == length)
+    };
+    match form {
+        KeyForm::Hex(digits) => consists_of(digits, u8::is_ascii_hexdigit),
+        KeyForm::Alphanumeric(length) => consists_of(length, u8::is_ascii_alphanumeric),
+        KeyForm::Base64(length) => decodes_to(length, &STANDARD),
+        KeyForm::Base64Url(length) => decodes_to(length, &URL_SAFE),
+    }
 }
 
 /// The length of a generated value: 43 random characters of 62 are 256 bits.

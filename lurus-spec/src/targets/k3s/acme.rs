@@ -4,6 +4,8 @@
 
 use std::collections::BTreeSet;
 
+use base64::prelude::{BASE64_STANDARD, Engine as _};
+
 use crate::literal::{Name, Port};
 use crate::plan::{Plan, ServedName};
 use crate::targets::k3s::edge::{self, ANNOTATION, CONTROLLER};
@@ -46,7 +48,10 @@ pub(super) fn issuers(plan: &Plan) -> Vec<Node> {
             );
         let account = map([("name", format!("{}-acme-account", edge.component))]);
         let settings = map([("server", acme.directory.as_str())])
-            .with_some("caBundle", acme.root.as_deref().map(base64))
+            .with_some(
+                "caBundle",
+                acme.root.as_deref().map(|pem| BASE64_STANDARD.encode(pem)),
+            )
             .with("privateKeySecretRef", account)
             .with(
                 "solvers",
@@ -79,29 +84,4 @@ pub(super) fn solver_policy(plan: &Plan) -> Option<Node> {
         .with("policyTypes", seq(["Ingress"]))
         .with("ingress", seq([rule]));
     Some(object("networking.k8s.io/v1", "NetworkPolicy", plan, "acme.solver").with("spec", spec))
-}
-
-fn base64(text: &str) -> String {
-    const DIGITS: &[u8] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    let mut encoded = String::new();
-    for chunk in text.as_bytes().chunks(3) {
-        let byte = |at: usize| usize::from(chunk.get(at).copied().unwrap_or(0));
-        let bits = (byte(0) << 16) | (byte(1) << 8) | byte(2);
-        encoded.extend((0..4).map(|at| match at <= chunk.len() {
-            true => char::from(DIGITS[(bits >> (18 - 6 * at)) & 63]),
-            false => '=',
-        }));
-    }
-    encoded
-}
-
-#[cfg(test)]
-mod tests {
-    #[test]
-    fn base64_pads_every_length() {
-        assert_eq!(
-            ["foo", "foob", "fooba"].map(super::base64),
-            ["Zm9v", "Zm9vYg==", "Zm9vYmE="]
-        );
-    }
 }
