@@ -206,7 +206,8 @@ impl Leaves {
     }
 }
 
-/// Percent-encodes what would end a key, a path or a line.
+/// Percent-encodes what would end a key, a path or a line. Not with `percent-encoding`, which also encodes every letter beyond
+/// ASCII: reviewers read these paths.
 fn escaped(text: &str) -> String {
     let mut escaped = String::new();
     for c in text.chars() {

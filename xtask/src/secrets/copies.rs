@@ -9,6 +9,7 @@ use lurus_spec::Compiled;
 use lurus_spec::literal::SecretName;
 use lurus_spec::plan::{Plan, Spelling};
 use lurus_spec::targets::{SecretCopies, TARGETS};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 
 use super::store::Found;
 
@@ -168,31 +169,24 @@ impl Copy {
 pub(super) fn spelled(value: &str, spelling: Spelling) -> String {
     match spelling {
         Spelling::Plain => value.to_owned(),
-        Spelling::InUrl => value
-            .bytes()
-            .map(|byte| match is_plain(byte) {
-                true => char::from(byte).to_string(),
-                false => format!("%{byte:02X}"),
-            })
-            .collect(),
+        Spelling::InUrl => utf8_percent_encode(value, RESERVED).to_string(),
     }
 }
 
 /// The value that was escaped for such a text.
 fn unspelled(text: &str, spelling: Spelling) -> String {
-    if spelling == Spelling::Plain {
-        return text.to_owned();
+    match spelling {
+        Spelling::Plain => text.to_owned(),
+        Spelling::InUrl => percent_decode_str(text).decode_utf8_lossy().into_owned(),
     }
-    let mut bytes = Vec::new();
-    let mut parts = text.split('%');
-    bytes.extend(parts.next().unwrap_or_default().bytes());
-    for part in parts {
-        let (digits, rest) = part.split_at_checked(2).unwrap_or((part, ""));
-        bytes.extend(u8::from_str_radix(digits, 16));
-        bytes.extend(rest.bytes());
-    }
-    String::from_utf8_lossy(&bytes).into_owned()
 }
+
+/// What a URL may not contain as it is.
+const RESERVED: &AsciiSet = &NON_ALPHANUMERIC
+    .remove(b'.')
+    .remove(b'_')
+    .remove(b'~')
+    .remove(b'-');
 
 /// Whether a byte has no special meaning in URLs, YAML and shells.
 pub(super) fn is_plain(byte: u8) -> bool {
