@@ -4,6 +4,7 @@ use std::io::{self, IsTerminal as _, Write as _};
 
 use anstream::adapter::strip_str;
 use anstyle::{AnsiColor, Style};
+use textwrap::{Options, WordSplitter};
 
 use crate::system::outcome::Failure;
 
@@ -63,39 +64,24 @@ pub(crate) fn is_agreed(text: &str) -> Result<bool, Failure> {
 /// Wraps the paragraphs of a text into lines of at most `width` columns, each after `indent`. Indented lines are code and
 /// stay unchanged.
 pub(crate) fn wrap(text: &str, indent: &str, width: usize) -> String {
-    let mut out = String::new();
-    let mut line = String::new();
-    let flush = |line: &mut String, out: &mut String| {
-        if !line.is_empty() {
-            *out += &format!("{indent}{line}\n");
-            line.clear();
+    // Options and paths are copied from the text, so no word is split.
+    let options = Options::new(width)
+        .initial_indent(indent)
+        .subsequent_indent(indent)
+        .break_words(false)
+        .word_splitter(WordSplitter::NoHyphenation);
+    let is_prose = |line: &str| !line.trim().is_empty() && !line.starts_with([' ', '\t']);
+    let is_item = |line: &str| line.starts_with("- ") || line.starts_with("* ");
+    let lines = Vec::from_iter(text.trim().lines());
+    let blocks = lines.chunk_by(|above, line| is_prose(above) && is_prose(line) && !is_item(line));
+    let blocks = blocks.map(|block| match block {
+        [line] if !is_prose(line) => textwrap::indent(&format!("{}\n", line.trim_end()), indent),
+        _ => {
+            let words = block.iter().flat_map(|line| line.split_whitespace());
+            textwrap::fill(&Vec::from_iter(words).join(" "), &options) + "\n"
         }
-    };
-    for source in text.trim().lines() {
-        let is_code = source.starts_with([' ', '\t']);
-        let is_item = source.starts_with("- ") || source.starts_with("* ");
-        if source.trim().is_empty() || is_code || is_item {
-            flush(&mut line, &mut out);
-        }
-        if source.trim().is_empty() {
-            out.push('\n');
-        } else if is_code {
-            out += &format!("{indent}{source}\n");
-        } else {
-            for word in source.split_whitespace() {
-                let length = indent.len() + line.chars().count() + 1 + word.chars().count();
-                if !line.is_empty() && length > width {
-                    flush(&mut line, &mut out);
-                }
-                if !line.is_empty() {
-                    line.push(' ');
-                }
-                line += word;
-            }
-        }
-    }
-    flush(&mut line, &mut out);
-    out
+    });
+    blocks.collect()
 }
 
 /// A number with its noun: `1 file`, `2 files`.
