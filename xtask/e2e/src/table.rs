@@ -2,7 +2,8 @@
 //!
 //! In: a heading and rows of text. Out: lines with aligned columns. This module does not know what the values mean.
 
-/// The rows below their heading. The first `texts` columns are aligned on the left, the others on the right.
+/// The rows below their heading. The first `texts` columns are aligned on the left, the others on the right, which
+/// `tabwriter` cannot mix.
 pub fn table<const COLUMNS: usize>(
     texts: usize,
     heading: [&str; COLUMNS],

@@ -22,7 +22,7 @@ use crate::repo::workspace::Workspace;
 use crate::system::images::{SavedImages, build, file_name, short};
 use crate::system::outcome::{Failure, Verdict};
 use crate::system::remote::each;
-use crate::system::terminal::{ERROR, GOOD, HEADING, count, eprint, print};
+use crate::system::terminal::{ERROR, GOOD, HEADING, columns, count, eprint, print};
 
 /// List the images of a cluster with their platforms and sizes, pin their digests, push the built ones, or save them for hosts that cannot reach a registry
 #[derive(Args)]
@@ -216,8 +216,6 @@ fn download(manifests: &str, platform: &str) -> Option<u64> {
 }
 
 fn table(cluster: &str, platform: &str, rows: &[(&str, Found)]) -> String {
-    let width = rows.iter().map(|(image, _)| image.len()).max();
-    let width = width.unwrap_or_default();
     let mut out = format!(
         "{HEADING}{cluster}{HEADING:#} runs {} for {platform}\n",
         count(rows.len(), "image")
@@ -229,9 +227,9 @@ fn table(cluster: &str, platform: &str, rows: &[(&str, Found)]) -> String {
             Found::Recipe => (String::new(), "  to build".to_owned()),
             Found::Nowhere(why) => (String::new(), format!("  {ERROR}not found:{ERROR:#} {why}")),
         };
-        out += &format!("  {image:width$}  {size:>9}{note}\n");
+        out += &format!("  {image}\t{size:>9}{note}\n");
     }
-    out
+    columns(&out)
 }
 
 fn mebibytes(bytes: u64) -> String {

@@ -26,7 +26,7 @@ use crate::repo::workspace::Workspace;
 use crate::secrets::tls;
 use crate::system::outcome::{Failure, Verdict};
 use crate::system::stray::is_stray;
-use crate::system::terminal::{ERROR, GOOD, HEADING, WARNING, count, eprint, print};
+use crate::system::terminal::{ERROR, GOOD, HEADING, WARNING, columns, count, eprint, print};
 
 /// Check the generated files with the programs that read them
 #[derive(Args)]
@@ -209,38 +209,19 @@ fn files(workspace: &Workspace) -> Result<Vec<Utf8PathBuf>, Failure> {
 }
 
 fn table(cases: &[Case], judged: &[Opinion]) -> String {
-    let rows: Vec<[String; 3]> = cases
-        .iter()
-        .zip(judged)
-        .map(|(case, opinion)| {
-            let from = match opinion {
-                Opinion::Accepted(source) | Opinion::Failed(source, _) => source.to_string(),
-                Opinion::Skipped(_) => "-".to_owned(),
-            };
-            [case.artifact.clone(), case.by.judge.to_owned(), from]
-        })
-        .collect();
-    let heads = ["ARTIFACT", "JUDGE", "FROM"];
-    let width = |column: usize| {
-        let cells = rows.iter().map(|row| row[column].len());
-        cells.chain([heads[column].len()]).max().unwrap_or_default()
-    };
-    let (first, second, third) = (width(0), width(1), width(2));
-    let mut text = format!(
-        "{HEADING}{:first$}  {:second$}  {:third$}  RESULT{HEADING:#}\n",
-        heads[0], heads[1], heads[2]
-    );
-    for ([artifact, judge, from], opinion) in rows.iter().zip(judged) {
-        let (style, result) = match opinion {
-            Opinion::Accepted(_) => (GOOD, "ok"),
-            Opinion::Failed(..) => (ERROR, "failed"),
-            Opinion::Skipped(_) => (WARNING, "skipped"),
+    let mut text = "ARTIFACT\tJUDGE\tFROM\tRESULT\n".to_owned();
+    for (case, opinion) in cases.iter().zip(judged) {
+        let (from, style, result) = match opinion {
+            Opinion::Accepted(source) => (source.to_string(), GOOD, "ok"),
+            Opinion::Failed(source, _) => (source.to_string(), ERROR, "failed"),
+            Opinion::Skipped(_) => ("-".to_owned(), WARNING, "skipped"),
         };
-        text += &format!(
-            "{artifact:first$}  {judge:second$}  {from:third$}  {style}{result}{style:#}\n"
-        );
+        let (artifact, judge) = (&case.artifact, case.by.judge);
+        text += &format!("{artifact}\t{judge}\t{from}\t{style}{result}{style:#}\n");
     }
-    text
+    let table = columns(&text);
+    let (heading, rows) = table.split_once('\n').unwrap_or_default();
+    format!("{HEADING}{heading}{HEADING:#}\n{rows}")
 }
 
 fn failures(cases: &[Case], judged: &[Opinion]) -> String {

@@ -24,7 +24,7 @@ use super::{copies, earlier, logins, provided, sealed, tls};
 use crate::repo::sync::Lock;
 use crate::repo::workspace::Workspace;
 use crate::system::outcome::Failure;
-use crate::system::terminal::{WARNING, count, eprint};
+use crate::system::terminal::{WARNING, columns, count, eprint};
 
 /// The values of a cluster's secrets, and where they are.
 pub(crate) struct Kept {
@@ -62,11 +62,11 @@ impl Kept {
         if missing.is_empty() {
             return None;
         }
-        let width = missing.keys().map(String::len).max().unwrap_or_default();
         let lines: String = missing
             .iter()
-            .map(|(name, from)| format!("\n  {name:width$}  {from}"))
+            .map(|(name, from)| format!("\n  {name}\t{from}"))
             .collect();
+        let lines = columns(&lines);
         let enter = match &self.set {
             Some(set) => format!("pipe each value into `{set} NAME`"),
             None => format!(

@@ -4,6 +4,7 @@ use std::io::{self, IsTerminal as _, Write as _};
 
 use anstream::adapter::strip_str;
 use anstyle::{AnsiColor, Style};
+use tabwriter::TabWriter;
 use textwrap::{Options, WordSplitter};
 
 use crate::system::outcome::Failure;
@@ -82,6 +83,15 @@ pub(crate) fn wrap(text: &str, indent: &str, width: usize) -> String {
         }
     });
     blocks.collect()
+}
+
+/// Aligns the cells of consecutive lines, which tabs separate. Only the last cell of a line may have a style.
+pub(crate) fn columns(text: &str) -> String {
+    let mut table = TabWriter::new(Vec::new()).minwidth(0).padding(2);
+    table
+        .write_all(text.as_bytes())
+        .expect("it writes to memory");
+    String::from_utf8_lossy_owned(table.into_inner().expect("it writes to memory"))
 }
 
 /// A number with its noun: `1 file`, `2 files`.

@@ -7,7 +7,7 @@ use lurus_spec::plan::{Kind, Workload};
 use super::Vitals;
 use crate::observe::drift::few;
 use crate::observe::history::History;
-use crate::system::terminal::WARNING;
+use crate::system::terminal::{WARNING, columns};
 
 pub(crate) fn text(vitals: &Vitals<'_>) -> String {
     if vitals.running.is_empty() {
@@ -22,16 +22,12 @@ pub(crate) fn text(vitals: &Vitals<'_>) -> String {
         out += &format!("{WARNING}at risk:{WARNING:#} {risk}\n");
     }
     let rows = rows(vitals);
-    let width = rows.iter().map(|(name, _)| name.len()).max().unwrap_or(0);
-    let mut above = "";
+    let (mut table, mut above) = (String::new(), "");
     for (name, value) in &rows {
-        out += &format!(
-            "  {:width$}  {value}\n",
-            if name == above { "" } else { name }
-        );
+        table += &format!("  {}\t{value}\n", if name == above { "" } else { name });
         above = name;
     }
-    out
+    out + &columns(&table)
 }
 
 fn rows(vitals: &Vitals<'_>) -> Vec<(String, String)> {
