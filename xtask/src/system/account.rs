@@ -2,6 +2,8 @@
 
 use std::process::Command;
 
+use rustix::process::{Pid, test_kill_process};
+
 /// Shell words for the account.
 pub(crate) const ACCOUNT: &str = "$(id -un) on $(uname -n)";
 
@@ -23,6 +25,6 @@ pub(crate) fn expanded(words: &str) -> String {
 pub(crate) fn is_abandoned(lock: &str) -> bool {
     let (who, process) = lock.split_once(" (process ").unwrap_or((lock, ""));
     let process = process.split(')').next().unwrap_or_default();
-    let has_ended = |process: u32| here(&format!("! kill -0 {process}")).is_some();
-    who == expanded(ACCOUNT) && process.parse().is_ok_and(has_ended)
+    let has_ended = |id| Pid::from_raw(id).is_some_and(|id| test_kill_process(id).is_err());
+    who == expanded(ACCOUNT) && process.parse().is_ok_and(|id: i32| id > 0 && has_ended(id))
 }
