@@ -9,6 +9,7 @@ pub(crate) mod neighbours;
 pub(crate) mod outcome;
 pub(crate) mod ports;
 pub(crate) mod remote;
+pub(crate) mod status_line;
 pub(crate) mod stray;
 pub(crate) mod target;
 pub(crate) mod terminal;

@@ -1,44 +1,43 @@
 //! Shows the steps of a stage while they run: redrawn in place on a terminal, and as a log anywhere else.
 
 use std::collections::BTreeMap;
-use std::io::{self, IsTerminal as _, Write as _};
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use crate::step::Step;
+use crate::system::status_line::StatusLine;
+use crate::system::terminal::eprint;
 
-/// The cursor cannot return to lines that have scrolled away.
+/// More would push the finished steps off the screen.
 const MOST_LINES: usize = 12;
 
 pub(crate) struct Progress<'a> {
     /// When the command began.
     start: Instant,
     number: &'a str,
-    is_terminal: bool,
+    terminal: Option<StatusLine>,
     screen: Mutex<Screen>,
 }
 
 impl<'a> Progress<'a> {
     pub(crate) fn new(start: Instant, number: &'a str) -> Self {
-        let is_capable = std::env::var_os("TERM").is_some_and(|name| name != "dumb");
-        let is_terminal = is_capable && io::stderr().is_terminal();
         Self {
             start,
             number,
-            is_terminal,
+            terminal: StatusLine::new(),
             screen: Mutex::default(),
         }
     }
 
     /// How often a running step says what it waits for.
     pub(crate) fn interval(&self) -> Duration {
-        Duration::from_millis(if self.is_terminal { 250 } else { 20_000 })
+        Duration::from_millis(if self.terminal.is_some() { 250 } else { 20_000 })
     }
 
     pub(crate) fn begin(&self, at: usize, step: &Step) {
-        match self.is_terminal {
-            true => self.update(at, step, ""),
-            false => write(&(self.line(&step.label()) + "\n")),
+        match self.terminal {
+            Some(_) => self.update(at, step, ""),
+            None => eprint(&(self.line(&step.label()) + "\n")),
         }
     }
 
@@ -48,19 +47,19 @@ impl<'a> Progress<'a> {
             .to_string()
             .replace(char::is_control, " ");
         let (label, said) = (step.label(), said.trim());
-        if self.is_terminal {
+        if self.terminal.is_some() {
             let said = in_rows(said);
-            self.draw(at, Some(self.line(&format!("{label} … {said}"))), "");
+            self.draw(at, Some(self.line(&format!("{label} … {said}"))));
         } else {
             let separator = if said.is_empty() { "" } else { "; " };
-            write(&format!("{:>18}still: {label}{separator}{said}\n", ""));
+            eprint(&format!("{:>18}still: {label}{separator}{said}\n", ""));
         }
     }
 
     pub(crate) fn end(&self, at: usize, step: &Step, has_succeeded: bool) {
-        if self.is_terminal {
-            let done = has_succeeded.then(|| self.line(&step.action.title()) + "\n");
-            self.draw(at, None, &done.unwrap_or_default());
+        self.draw(at, None);
+        if has_succeeded && let Some(terminal) = &self.terminal {
+            terminal.print(&self.line(&step.action.title()));
         }
     }
 
@@ -72,33 +71,22 @@ impl<'a> Progress<'a> {
         )
     }
 
-    fn draw(&self, at: usize, line: Option<String>, done: &str) {
-        let mut screen = self.screen.lock().unwrap_or_else(PoisonError::into_inner);
-        write(&screen.redraw(at, line, done));
+    fn draw(&self, at: usize, line: Option<String>) {
+        if let Some(terminal) = &self.terminal {
+            let mut screen = self.screen.lock().unwrap_or_else(PoisonError::into_inner);
+            terminal.show(screen.set(at, line));
+        }
     }
 }
 
-/// Moves what a gate expected and got into rows of their own: a terminal would cut them off.
+/// Moves what a gate expected and got into rows of their own.
 fn in_rows(said: &str) -> String {
-    const WIDTH: usize = 76;
-    let Some((waiting, rest)) = said.split_once("; expected: ") else {
-        return said.to_owned();
-    };
-    let details = format!("expected: {}", rest.replacen("; got: ", "\ngot: ", 1));
-    let mut rows = vec![waiting.to_owned()];
-    for line in details.lines() {
-        let characters = Vec::from_iter(line.chars());
-        rows.extend(characters.chunks(WIDTH).map(String::from_iter));
-    }
-    rows.join("\n    ")
-}
-
-/// Not `terminal::eprint`, which would drop cursor movements together with colours.
-fn write(text: &str) {
-    match cfg!(test) {
-        // Only the macro is captured, but it panics once a terminal has closed.
-        true => eprint!("{text}"),
-        false => drop(io::stderr().write_all(text.as_bytes())),
+    match said.split_once("; expected: ") {
+        Some((waiting, rest)) => {
+            let rest = rest.replacen("; got: ", "\n    got: ", 1);
+            format!("{waiting}\n    expected: {rest}")
+        }
+        None => said.to_owned(),
     }
 }
 
@@ -107,21 +95,16 @@ fn write(text: &str) {
 struct Screen(BTreeMap<usize, String>);
 
 impl Screen {
-    fn rows(&self) -> impl Iterator<Item = &str> {
-        let rows = self.0.values().flat_map(|text| text.lines());
-        rows.take(MOST_LINES)
-    }
-
-    /// The text that sets or removes the line of a step, and leaves `done` above all lines.
-    fn redraw(&mut self, at: usize, line: Option<String>, done: &str) -> String {
-        let up = "\x1b[A".repeat(self.rows().count());
+    /// Sets or removes the line of a step, and returns the text of all.
+    fn set(&mut self, at: usize, line: Option<String>) -> String {
         match line {
             Some(line) => self.0.insert(at, line),
             None => self.0.remove(&at),
         };
-        let lines: String = self.rows().flat_map(|row| [row, "\n"]).collect();
-        // With wrapping off, each line takes one row at any width.
-        format!("\r{up}\x1b[J{done}\x1b[?7l{lines}\x1b[?7h")
+        let rows = self.0.values().flat_map(|text| text.lines());
+        // A row that is higher than the terminal would not be shown at all.
+        let rows = rows.take(MOST_LINES).map(|row| format!("{row:.400}"));
+        Vec::from_iter(rows).join("\n")
     }
 }
 
@@ -130,24 +113,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_running_step_has_its_rows_below_those_that_are_done() {
-        let (mut screen, mut rows) = (Screen::default(), Vec::new());
-        let mut show = |at, line: Option<&str>, done| {
-            let text = screen.redraw(at, line.map(str::to_owned), done);
-            rows.truncate(rows.len() - text.matches("\x1b[A").count());
-            let text = anstream::adapter::strip_str(&text).to_string();
-            rows.extend(text.trim().lines().map(str::to_owned));
-            rows.join(", ")
-        };
-        show(0, Some("a"), "");
-        assert_eq!(show(1, Some("b"), ""), "a, b");
+    fn each_running_step_has_its_rows() {
+        let mut screen = Screen::default();
+        let mut show = |at, line: Option<&str>| screen.set(at, line.map(str::to_owned));
+        show(0, Some("a"));
+        assert_eq!(show(1, Some("b")), "a\nb");
         let gate = in_rows("a; expected: `ok`; got: no; never");
         assert_eq!(
-            show(0, Some(&gate), ""),
-            "a,     expected: `ok`,     got: no; never, b"
+            show(0, Some(&gate)),
+            "a\n    expected: `ok`\n    got: no; never\nb"
         );
-        assert_eq!(show(0, Some("a waits"), ""), "a waits, b");
-        assert_eq!(show(1, None, "b is done\n"), "b is done, a waits");
-        assert_eq!(show(0, None, ""), "b is done");
+        assert_eq!(show(0, Some("a waits")), "a waits\nb");
+        assert_eq!(show(1, None), "a waits");
+        assert_eq!(show(0, None), "");
     }
 }

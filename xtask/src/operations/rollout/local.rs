@@ -4,7 +4,6 @@ mod settle;
 mod states;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::{self, IsTerminal as _, Write as _};
 use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
@@ -37,6 +36,7 @@ use crate::secrets::{self, Absent, Scope, Scratch};
 use crate::system::neighbours;
 use crate::system::outcome::{Failure, Verdict, refuse};
 use crate::system::ports;
+use crate::system::status_line::StatusLine;
 use crate::system::target::On;
 use crate::system::terminal::{ERROR, GOOD, WARNING, count, eprint, print};
 
@@ -287,11 +287,11 @@ impl Deploy for Docker<'_> {
                 .collect();
             progress.show(all - waiting.len(), &waiting);
             if waiting.is_empty() {
-                progress.end();
+                drop(progress);
                 return put_back(workspace, description);
             }
             if start.elapsed() >= bound {
-                progress.end();
+                drop(progress);
                 explain(&files, &containers, values, advisor.as_ref());
                 return Err(Failure::Machine(format!(
                     "{cluster} is not up after {} s: {} not ready; it keeps running, and `cargo xtask status {cluster} --on local` shows its state",
@@ -411,7 +411,7 @@ fn explain(
 
 /// On a terminal, one line that is written again for each look at the containers; otherwise a line for each change.
 struct Progress {
-    on_terminal: bool,
+    terminal: Option<StatusLine>,
     shown: String,
     all: usize,
     start: Instant,
@@ -420,7 +420,7 @@ struct Progress {
 impl Progress {
     fn new(all: usize) -> Progress {
         Progress {
-            on_terminal: io::stderr().is_terminal(),
+            terminal: StatusLine::new(),
             shown: String::new(),
             all,
             start: Instant::now(),
@@ -433,31 +433,15 @@ impl Progress {
             _ => format!(", waiting for {}", brief(waiting)),
         };
         let line = format!("{ready} of {} ready{list}", self.all);
-        if self.on_terminal {
+        if let Some(terminal) = &self.terminal {
             let seconds = self.start.elapsed().as_secs();
-            rewrite(&format!("{CUT}{seconds} s: {line}{WRAP}"));
+            terminal.show(format!("{seconds} s: {line}"));
         } else if self.shown != line {
             eprint(&format!("{line}\n"));
             self.shown = line;
         }
     }
-
-    fn end(&self) {
-        if self.on_terminal {
-            rewrite("");
-        }
-    }
 }
-
-/// Replaces the line of the terminal, also where `NO_COLOR` asks for text without colours.
-fn rewrite(line: &str) {
-    let _ = write!(io::stderr(), "\r\x1b[2K{line}");
-}
-
-/// A line that is too long for the terminal is cut.
-const CUT: &str = "\x1b[?7l";
-/// It continues on the next line again.
-const WRAP: &str = "\x1b[?7h";
 
 #[cfg(test)]
 mod tests {
