@@ -39,6 +39,7 @@ const SETTINGS_OF_PLACES: &[&str] = &["etcd-snapshot-schedule-cron", "etcd-snaps
 /// formats for all of them, is not restricted.
 const ROOMS: &[&str] = &[
     "words",
+    "text_file",
     "markdown",
     "template",
     "promql",

@@ -56,6 +56,7 @@ pub mod record;
 pub mod report;
 pub mod targets;
 pub mod template;
+pub mod text_file;
 pub mod versions;
 pub mod words;
 

@@ -5,27 +5,21 @@
 use std::collections::BTreeMap;
 
 use anyhow::{Context, Result, bail, ensure};
+use lurus_spec::text_file::{Dialect, variables};
 
 /// The variables of an env file.
 pub struct EnvFile(BTreeMap<String, String>);
 
 impl EnvFile {
-    /// Reads `NAME=value` lines. Skips blank lines and lines that begin with `#`, and removes one pair of quotes.
+    /// Reads it as Compose does. A value with escapes stays as it is written, and [`Self::get`] refuses it.
     pub fn parse(text: &str) -> Result<Self> {
         let mut values = BTreeMap::new();
-        for (number, line) in (1..).zip(text.lines()) {
-            let line = line.trim();
-            if line.is_empty() || line.starts_with('#') {
-                continue;
-            }
-            let Some((name, value)) = line.split_once('=') else {
+        let written = variables(text, Dialect::Verbatim);
+        for ((number, read), (_, written)) in variables(text, Dialect::Compose).zip(written) {
+            let Some((name, value)) = read.or(written) else {
                 bail!("line {number} of the env file is not of the form NAME=value");
             };
-            let value = value.trim();
-            let quoted = ['"', '\'']
-                .into_iter()
-                .find_map(|quote| value.strip_prefix(quote)?.strip_suffix(quote));
-            values.insert(name.trim().to_owned(), quoted.unwrap_or(value).to_owned());
+            values.insert(name.to_owned(), value);
         }
         Ok(Self(values))
     }
@@ -88,7 +82,7 @@ mod tests {
 
     #[test]
     fn a_value_that_compose_would_expand_is_refused_without_its_text() {
-        let file = EnvFile::parse("A=hunter2$$\nB=hunter2 # two\nC=hunter\\2\n").unwrap();
+        let file = EnvFile::parse("A=hunter2$$\nB=hunter2#two\nC=hunter\\2\n").unwrap();
         for name in ["A", "B", "C"] {
             let text = file.get(name).unwrap_err().to_string();
             assert!(text.contains(name) && !text.contains("hunter"), "{text}");

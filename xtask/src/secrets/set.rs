@@ -7,6 +7,7 @@ use fs_err as fs;
 use lurus_spec::Compiled;
 use lurus_spec::plan::Platform as _;
 use lurus_spec::targets::hosts::Hosts;
+use lurus_spec::text_file;
 
 use super::advice::stepwise_change;
 use super::declared::{by_rollout, data_secrets, declared, in_urls};
@@ -60,7 +61,7 @@ fn input() -> Result<String, Failure> {
     let mut bytes = Vec::new();
     let limit = LONGEST as u64 + 1;
     io::stdin().take(limit).read_to_end(&mut bytes)?;
-    let text = str::from_utf8(&bytes).map(|text| text.trim_start_matches('\u{FEFF}'));
+    let text = str::from_utf8(&bytes).map(text_file::content);
     let why = match text.map(|text| text.trim_end_matches(['\r', '\n'])) {
         _ if bytes.len() > LONGEST => "is longer than 64 KiB",
         Err(_) => "is not UTF-8: pipe it through `base64 -w 0`, or convert it",

@@ -6,6 +6,7 @@ use camino::Utf8Path;
 use lurus_spec::literal::{EnvName, Name};
 use lurus_spec::plan::{Platform as _, Secret};
 use lurus_spec::targets::local::Local;
+use lurus_spec::text_file::{self, Dialect};
 use lurus_spec::words::Words;
 
 use super::advice::ON;
@@ -20,16 +21,10 @@ pub(crate) type Found = BTreeMap<String, (String, usize)>;
 /// Parses lines of `NAME=value`. Everything after the `=` is the value; empty lines and lines that begin with `#` are
 /// skipped. Problems name lines and variables, never a value.
 pub(crate) fn parse(text: &str) -> (Found, Vec<String>) {
-    // Some editors begin a file with an invisible byte order mark.
-    let text = text.trim_start_matches('\u{FEFF}');
     let mut found = Found::new();
     let mut problems = Vec::new();
-    for (index, line) in text.lines().enumerate() {
-        let number = index + 1;
-        if line.trim().is_empty() || line.starts_with('#') {
-            continue;
-        }
-        let pair = line.split_once('=').filter(|(name, _)| {
+    for (number, variable) in text_file::variables(text, Dialect::Verbatim) {
+        let pair = variable.filter(|(name, _)| {
             name.parse::<EnvName>()
                 .is_ok_and(|name| name.is_upper_case())
         });
@@ -39,7 +34,7 @@ pub(crate) fn parse(text: &str) -> (Found, Vec<String>) {
             ));
             continue;
         };
-        if let Some((_, earlier)) = found.insert(name.to_owned(), (value.to_owned(), number)) {
+        if let Some((_, earlier)) = found.insert(name.to_owned(), (value, number)) {
             problems.push(format!(
                 "line {number} sets {name}, as line {earlier} does: delete one of them"
             ));
@@ -240,7 +235,7 @@ pub(super) fn ended(text: &str, name: &str, in_data: bool) -> String {
 
 /// The text with other lines in the place of those for which `change` returns some.
 fn changed(text: &str, change: impl Fn(&str) -> Option<String>) -> String {
-    let lines = text.trim_start_matches('\u{FEFF}').lines();
+    let lines = text_file::content(text).lines();
     lines
         .map(|line| change(line).unwrap_or_else(|| format!("{line}\n")))
         .collect()

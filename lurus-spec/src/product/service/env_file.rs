@@ -7,6 +7,7 @@ use crate::product::common::MAX_ENTRIES;
 use crate::product::service::Service;
 use crate::product::service::container::refused;
 use crate::report::Origin;
+use crate::text_file::{Dialect, variables};
 
 impl Service {
     /// Calls [`env`](Self::env) for each `NAME=value` line: `.env_file(include_str!("web.env"))`. The text is committed, so it is no
@@ -22,16 +23,12 @@ impl Service {
                 .accept::<()>("env", refused("the env file", why), &Origin::caller());
             return self;
         }
-        let text = text.trim_start_matches('\u{FEFF}').replace("\r\n", "\n");
-        for (number, line) in (1..).zip(text.split(['\n', '\r'])) {
+        let text = text.replace("\r\n", "\n").replace('\r', "\n");
+        for (number, variable) in variables(&text, Dialect::Compose) {
             if self.has_too_many_variables() || self.meta.refused.len() > MAX_ENTRIES {
                 break;
             }
-            let line = line.trim();
-            if line.is_empty() || line.starts_with('#') {
-                continue;
-            }
-            match assignment(line) {
+            match variable {
                 Some((name, text)) => {
                     let mut value = Value::from(text);
                     value.is_default = true;
@@ -75,27 +72,4 @@ impl Service {
     fn has_too_many_variables(&self) -> bool {
         self.variables.len().max(self.secrets.len()) > MAX_ENTRIES
     }
-}
-
-/// `None` for a line that readers of env files do not take literally.
-fn assignment(line: &str) -> Option<(&str, String)> {
-    let (name, value) = line
-        .strip_prefix("export ")
-        .unwrap_or(line)
-        .split_once('=')?;
-    let quoted = value.trim_start();
-    let Some(quote) = quoted.chars().next().filter(|c| matches!(c, '"' | '\'')) else {
-        return Some((
-            name.trim(),
-            value.split(" #").next()?.trim().replace("$$", "$"),
-        ));
-    };
-    let (value, rest) = quoted[1..].split_once(quote)?;
-    let has_escapes = value.ends_with('\\') || quote == '"' && value.contains('\\');
-    let ends = rest.is_empty() || rest.trim_start().starts_with('#');
-    let value = match quote {
-        '"' => value.replace("$$", "$"),
-        _ => value.to_owned(),
-    };
-    (ends && !has_escapes).then_some((name.trim(), value))
 }

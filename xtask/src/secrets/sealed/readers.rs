@@ -5,6 +5,8 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
+use lurus_spec::text_file;
+
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Reader {
     /// One name may have several keys.
@@ -40,7 +42,7 @@ pub(super) fn split(line: &str) -> Result<(String, String), &'static str> {
             "this is a private key: use its public half, from the .pub file or `age-keygen -y FILE`; if it was pushed, replace the key",
         );
     }
-    let line = line.trim_start_matches('\u{FEFF}');
+    let line = text_file::content(line);
     let words: Vec<&str> = line.split_whitespace().collect();
     let length = match words[..] {
         ["ssh-ed25519" | "ssh-rsa", data, ..] if data.starts_with("AAAA") => 2,
@@ -60,10 +62,7 @@ pub(super) fn split(line: &str) -> Result<(String, String), &'static str> {
 /// The readers, or every problem after its line number.
 pub(super) fn parse(text: &str) -> Result<Readers, Vec<String>> {
     let (mut readers, mut problems) = (Readers::new(), Vec::new());
-    for (number, line) in (1..).zip(text.trim_start_matches('\u{FEFF}').lines()) {
-        if line.trim().is_empty() || line.trim_start().starts_with('#') {
-            continue;
-        }
+    for (number, line) in text_file::lines(text) {
         let problem = match split(line) {
             Err(why) => why.to_owned(),
             Ok((_, name)) if name.is_empty() => "write its owner's name after the key".to_owned(),

@@ -3,6 +3,7 @@
 use crate::literal::{LiteralError, literal};
 use crate::plan::has_token_characters;
 use crate::product::common::http::nginx_syntax::{Statement, first_word};
+use crate::text_file;
 
 literal! {
     /// The name of a response header: `X-Frame-Options`.
@@ -89,7 +90,7 @@ fn check_page(text: &str) -> Result<(), LiteralError> {
 
 /// Without a byte-order mark, comments, line breaks and indentation. Spaces within a line stay, so that a released description keeps its files.
 fn on_one_line(text: &str) -> String {
-    let (mut line, mut rest) = (String::new(), text.trim_start_matches('\u{FEFF}'));
+    let (mut line, mut rest) = (String::new(), text_file::content(text));
     while let Some(first) = rest.chars().next() {
         let length = match first {
             '#' => rest.find(['\n', '\r']).unwrap_or(rest.len()),
@@ -160,7 +161,7 @@ impl Page {
     /// The page in parts that Nginx can read between quotes.
     pub(in crate::product) fn parts(&self) -> Vec<String> {
         let mut parts = vec![String::new()];
-        for c in self.as_str().trim_start_matches('\u{FEFF}').chars() {
+        for c in text_file::content(self.as_str()).chars() {
             let c = escaped(c.encode_utf8(&mut [0; 4]));
             match parts.last_mut() {
                 Some(last) if last.len() + c.len() <= LONGEST_WORD => *last += &c,
