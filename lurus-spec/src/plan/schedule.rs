@@ -6,8 +6,13 @@
 
 use std::collections::BTreeSet;
 use std::fmt;
+use std::iter::successors;
 use std::ops::RangeInclusive;
 use std::str::FromStr;
+
+use jiff::civil::{Date, Time, date};
+use jiff::tz::TimeZoneDatabase;
+use jiff::{SignedDuration, Timestamp};
 
 use super::checked;
 use crate::literal::{AbsPath, Duration, Literal, LiteralError};
@@ -89,8 +94,7 @@ pub(crate) const EXIT_STATUS: &str = "task_exit_status";
 /// The default time zone.
 pub(crate) const UTC: &str = "UTC";
 
-/// Names from the IANA time zone database, one per line, sorted. After a name come the times that one day of the year lacks
-/// there, as `cron` would write them: by release 2025b of the database, for the years from 2026 to 2053.
+/// The names that every host knows, one per line, sorted. The database of `jiff` also has former and very new ones.
 const ZONES: &str = include_str!("time_zones.txt");
 
 /// Time zones with the names that people write in their place: former ones, abbreviations, and cities of the same hour.
@@ -302,18 +306,7 @@ fn names_zone(word: &str) -> bool {
 
 /// Every time zone that a schedule can name.
 pub(crate) fn time_zones() -> impl Iterator<Item = &'static str> {
-    ZONES.lines().filter_map(|line| line.split(' ').next())
-}
-
-/// The times that one day of the year lacks in a time zone: minutes, hours, days, months and days of the week.
-fn lacking(zone: &str) -> Option<[Choice; 5]> {
-    let mut zones = ZONES.lines().filter_map(|line| line.split_once(' '));
-    let (_, fields) = zones.find(|(name, _)| *name == zone)?;
-    let parts = [&MINUTE, &HOUR, &DAY, &MONTH, &WEEKDAY];
-    let fields = fields.split(' ').zip(parts);
-    let fields: Result<Vec<Choice>, String> =
-        fields.map(|(field, part)| choice(field, part)).collect();
-    fields.ok()?.try_into().ok()
+    ZONES.lines()
 }
 
 fn zone(word: &str) -> Result<&'static str, String> {
@@ -412,6 +405,8 @@ fn every(span: &str) -> Result<(Choice, Choice), String> {
 }
 
 /// One field of `cron`: `*`, `5`, `1-5`, `*/15`, `10-40/10`, several of them with commas between, and names of days and months.
+///
+/// Not `croner`: its errors do not say what to write, and it accepts `L`, `W` and `#`, which neither scheduler does.
 fn choice(text: &str, part: &Part) -> Result<Choice, String> {
     let (what, all, _) = part;
     if text == "*" {
@@ -466,102 +461,90 @@ fn number(text: &str, (what, all, names): &Part) -> Result<u8, String> {
     })
 }
 
-/// The minutes of a day at which it starts.
-fn times(schedule: &Schedule) -> Vec<u64> {
-    let minutes = || schedule.minutes.among(MINUTE.1);
-    schedule
-        .hours
-        .among(HOUR.1)
-        .flat_map(|hour| minutes().map(move |minute| u64::from(hour) * 60 + u64::from(minute)))
-        .collect()
+impl Schedule {
+    /// The times of a day at which it starts.
+    fn times(&self) -> Vec<Time> {
+        let time =
+            |hour: u8, minute: u8| Time::constant(hour.cast_signed(), minute.cast_signed(), 0, 0);
+        let of_hour = |hour| {
+            self.minutes
+                .among(MINUTE.1)
+                .map(move |minute| time(hour, minute))
+        };
+        self.hours.among(HOUR.1).flat_map(of_hour).collect()
+    }
+
+    fn starts_on(&self, day: &Date) -> bool {
+        self.months.has(day.month().cast_unsigned())
+            && self.days.has(day.day().cast_unsigned())
+            && self
+                .weekdays
+                .has(day.weekday().to_sunday_zero_offset().cast_unsigned())
+    }
 }
 
-/// The shortest and the longest time between two beginnings; `None` where there is none.
+/// The shortest and the longest time between two starts; `None` where there is none.
 fn pauses(schedule: &Schedule) -> Option<(Duration, Duration)> {
-    let times = times(schedule);
-    let (first, last) = (times.first()?, times.last()?);
-    let of_day = times.windows(2).map(|pair| pair[1] - pair[0]);
+    let times = schedule.times();
+    let (first, last) = (*times.first()?, *times.last()?);
+    let of_day = times
+        .array_windows()
+        .map(|[one, next]| one.duration_until(*next));
     let on = [&schedule.days, &schedule.months, &schedule.weekdays];
-    // Where every day is the same, two days tell as much as nine years.
-    let enough = match on.iter().all(|on| matches!(on, Choice::Any)) {
-        true => 2,
-        false => usize::MAX,
-    };
-    let days: Vec<u64> = days(schedule).map(|day| day.number).take(enough).collect();
-    let of_days = days
-        .windows(2)
-        .map(|pair| (pair[1] - pair[0]) * MINUTES_OF_DAY + first - last);
-    let (shortest, longest) = of_day.chain(of_days).fold(None, |found, pause| {
-        let (shortest, longest) = found.unwrap_or((pause, pause));
-        Some((pause.min(shortest), pause.max(longest)))
-    })?;
-    Some((Duration::minutes(shortest), Duration::minutes(longest)))
+    // Nine years have two leap years, and every kind of year. Where every day is the same, two days tell as much.
+    let is_daily = on.iter().all(|on| matches!(on, Choice::Any));
+    let days = successors(Some(date(2024, 1, 1)), |day| day.tomorrow().ok());
+    let days = days.take(if is_daily { 2 } else { 9 * 365 });
+    let days = Vec::from_iter(days.filter(|day| schedule.starts_on(day)));
+    if days.is_empty() {
+        return None;
+    }
+    let of_days = days.array_windows().map(|[one, next]| {
+        one.to_datetime(last)
+            .duration_until(next.to_datetime(first))
+    });
+    let pauses = Vec::from_iter(of_day.chain(of_days).map(duration));
+    Some((*pauses.iter().min()?, *pauses.iter().max()?))
 }
 
 /// See [`Schedule::gap`].
 fn gap(schedule: &Schedule) -> Option<Duration> {
-    let [minutes, hours, days_, months, weekdays] = lacking(schedule.zone)?;
-    let is_there = |time: &u64| {
-        let (hour, minute) = (time / 60, time % 60);
-        let is_in = |choice: &Choice, number: u64| {
-            u8::try_from(number).is_ok_and(|number| choice.has(number))
-        };
-        !(is_in(&hours, hour) && is_in(&minutes, minute))
-    };
-    let times = times(schedule);
-    let (first, last) = (times.first()?, times.last()?);
-    let missed = times.iter().position(|time| !is_there(time))?;
-    let before = times[..missed].last();
-    let after = times[missed..].iter().find(|time| is_there(time));
-    let days: Vec<Day> = days(schedule).collect();
-    let pauses = days.windows(3).filter_map(|near| {
-        let [yesterday, today, tomorrow] = near else {
+    // From 2027 to 2054: after 28 years, dates fall on the same days of the week again.
+    const FROM: Timestamp = Timestamp::constant(1_798_761_600, 0);
+    const UNTIL: Timestamp = Timestamp::constant(2_682_374_400, 0);
+    let zone = TimeZoneDatabase::bundled().get(schedule.zone).ok()?;
+    let times = schedule.times();
+    let starts = |day: Date| times.iter().map(move |time| day.to_datetime(*time));
+    let changes = zone.following(FROM).map(|change| change.timestamp());
+    let pauses = changes.take_while(|at| *at < UNTIL).filter_map(|at| {
+        // The local times that are skipped.
+        let from = zone
+            .to_offset(at - SignedDuration::from_secs(1))
+            .to_datetime(at);
+        let to = zone.to_datetime(at);
+        if from >= to || !schedule.starts_on(&from.date()) {
             return None;
+        }
+        starts(from.date()).find(|start| (from..to).contains(start))?;
+        let days = |step: fn(Date) -> Result<Date, jiff::Error>| {
+            successors(Some(from.date()), move |day| step(*day).ok())
+                .filter(|day| schedule.starts_on(day))
         };
-        let lacks = days_.has(today.day) && months.has(today.month) && weekdays.has(today.weekday);
-        let of = |day: &Day, time: &u64| day.number * MINUTES_OF_DAY + time;
-        let before = before.map_or_else(|| of(yesterday, last), |time| of(today, time));
-        let after = after.map_or_else(|| of(tomorrow, first), |time| of(today, time));
-        // The hour that is lacking does not pass.
-        lacks.then(|| Duration::minutes(after - before - 60))
+        let before = days(Date::yesterday)
+            .flat_map(|day| starts(day).rev())
+            .find(|start| *start < from)?;
+        let after = days(Date::tomorrow)
+            .flat_map(starts)
+            .find(|start| *start >= to)?;
+        Some(duration(
+            before.duration_until(after) - from.duration_until(to),
+        ))
     });
     pauses.max().filter(|pause| *pause > schedule.longest)
 }
 
-/// A day on which it starts.
-struct Day {
-    /// Counted from the first one.
-    number: u64,
-    day: u8,
-    month: u8,
-    weekday: u8,
-}
-
-/// The days on which it starts, over a period with every kind of year: two leap years, and the years between and after
-/// them.
-fn days(schedule: &Schedule) -> impl Iterator<Item = Day> {
-    const LENGTHS: [u8; 12] = [31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31];
-    // 2024 was a leap year, and began with a Monday.
-    let dates = (2024_u64..2033).flat_map(|year| {
-        (1_u8..).zip(LENGTHS).flat_map(move |(month, length)| {
-            let leap = u8::from(month == 2 && year.is_multiple_of(4));
-            (1..=length + leap).map(move |day| (month, day))
-        })
-    });
-    let weekdays = (0..7_u8).cycle().skip(1);
-    (0..)
-        .zip(dates.zip(weekdays))
-        .map(|(number, ((month, day), weekday))| Day {
-            number,
-            day,
-            month,
-            weekday,
-        })
-        .filter(|day| {
-            schedule.months.has(day.month)
-                && schedule.days.has(day.day)
-                && schedule.weekdays.has(day.weekday)
-        })
+fn duration(span: SignedDuration) -> Duration {
+    Duration::minutes(span.as_mins().unsigned_abs())
 }
 
 #[cfg(test)]
@@ -667,6 +650,7 @@ mod tests {
                 "`60` is not a valid minute; write a number from 0 to 59",
             ),
             ("0 3 30 2 *", "it would never run"),
+            ("0,30 3 30 2 *", "it would never run"),
             ("0 3 1 * 1", "days that match either field"),
             ("5/15 * * * *", "write `5-59/15`"),
             ("0 22-4 * * *", "starts after its end"),
