@@ -1,17 +1,27 @@
-//! Checks a certificate that an operator provides, before it reaches a server. `openssl` reads it.
+//! Checks a certificate that an operator provides, before it reaches a server.
 //!
 //! In: the bytes of its two files, the names that it has to cover, and the time. Out: the reasons why no server could work with
 //! it, and warnings for its owner.
 
 use std::collections::BTreeMap;
 use std::io::{self, Write as _};
+use std::net::IpAddr;
 use std::process::Stdio;
 use std::sync::{Mutex, PoisonError};
 use std::time::{SystemTime, UNIX_EPOCH};
 
+use base64::prelude::{BASE64_STANDARD, Engine as _};
 use jiff::SignedDuration;
 use jiff::civil::{DateTime, datetime};
 use lurus_spec::file_tree::digest;
+use x509_cert::certificate::{CertificateInner, Raw};
+use x509_cert::der::Decode as _;
+use x509_cert::der::asn1::UintRef;
+use x509_cert::der::oid::ObjectIdentifier;
+use x509_cert::der::oid::db::{rfc5280, rfc5912};
+use x509_cert::ext::pkix::name::GeneralName;
+use x509_cert::ext::pkix::{BasicConstraints, SubjectAltName};
+use x509_cert::spki::SubjectPublicKeyInfoOwned as PublicKey;
 
 use crate::system::environment;
 
@@ -38,7 +48,7 @@ pub(super) struct Looked {
     pub(super) ends: Option<String>,
 }
 
-/// What `openssl` says about one certificate.
+/// What the checks need to know about a certificate.
 #[derive(Debug, Default)]
 pub(super) struct Certificate {
     pub(super) pem: String,
@@ -60,8 +70,8 @@ pub(super) struct Certificate {
     weak_key: Option<String>,
     /// The hash function of its signature, if servers no longer accept it.
     weak_hash: Option<&'static str>,
-    /// Its public key, in PEM.
-    key: String,
+    /// Its public key.
+    key: Vec<u8>,
 }
 
 /// A day, as people write it, and the seconds since 1970.
@@ -78,18 +88,14 @@ pub(crate) fn now() -> i64 {
 }
 
 /// The certificates in a file, at least one; otherwise what is wrong with it.
-pub(super) fn all(file: File<'_>) -> io::Result<Result<Vec<Certificate>, String>> {
-    let blocks = match blocks(file, "x509") {
-        Ok(blocks) => blocks,
-        Err(why) => return Ok(Err(why)),
-    };
+pub(super) fn all(file: File<'_>) -> Result<Vec<Certificate>, String> {
+    let blocks = blocks(file, "x509")?;
     let blocks = blocks.iter().filter(|one| one.tag.ends_with("CERTIFICATE"));
-    let all = blocks.map(|block| Certificate::read(&block.text));
-    Ok(match all.collect::<io::Result<Option<Vec<_>>>>()? {
+    match blocks.map(Certificate::read).collect::<Option<Vec<_>>>() {
         None => Err(damaged("a certificate", file.name)),
         Some(all) if all.is_empty() => Err(format!("{} contains no certificate", file.name)),
         Some(all) => Ok(all),
-    })
+    }
 }
 
 /// Checks a certificate, the certificates of its signers, and its key. The time is in seconds since 1970.
@@ -106,7 +112,7 @@ pub(super) fn look(chain: File<'_>, key: File<'_>, names: &[&str], now: i64) -> 
     };
     let mut certificates = Vec::new();
     for block in blocks.iter().filter(|one| one.tag.ends_with("CERTIFICATE")) {
-        match Certificate::read(&block.text)? {
+        match Certificate::read(block) {
             Some(certificate) => certificates.push(certificate),
             None => refuse(damaged("a certificate", chain.name)),
         }
@@ -134,8 +140,12 @@ pub(super) fn look(chain: File<'_>, key: File<'_>, names: &[&str], now: i64) -> 
     }
     if let Some(block) = key_block {
         let public = openssl(&["pkey", "-pubout", "-passin", "pass:"], &block.text)?;
-        let owner = |public: &String| certificates.iter().position(|one| one.key == *public);
-        match public.as_ref().map(owner) {
+        let public = public.and_then(|pem| PublicKey::from_der(&read(&pem).first()?.der()?).ok());
+        let owner = |public: PublicKey| {
+            let key = public.subject_public_key.raw_bytes();
+            certificates.iter().position(|one| one.key == key)
+        };
+        match public.map(owner) {
             Some(Some(0)) => {}
             Some(Some(_)) => refuse(format!(
                 "{} begins with the certificate of {}: the certificate that {} belongs to has to come first",
@@ -169,43 +179,56 @@ pub(super) fn look(chain: File<'_>, key: File<'_>, names: &[&str], now: i64) -> 
     Ok(looked)
 }
 
-/// The key in the output of `openssl x509 -text`, if it is below security level 2, the default of OpenSSL.
-fn weak_key(text: &str) -> Option<String> {
-    let (kind, least) = match word_after(text, "Public Key Algorithm: ")? {
-        "rsaEncryption" | "rsassaPss" => ("an RSA", 2048),
-        "dsaEncryption" => ("a DSA", 2048),
-        "id-ecPublicKey" => ("an EC", 224),
+/// A key in words, if it is below security level 2, the default of OpenSSL.
+fn weak_key(key: &PublicKey) -> Option<String> {
+    let bytes = key.subject_public_key.raw_bytes();
+    let bits_of_first = |numbers: Vec<UintRef<'_>>| {
+        let number = numbers.first()?.as_bytes();
+        Some(number.len() * 8 - number.first()?.leading_zeros() as usize)
+    };
+    let (kind, bits, least) = match key.algorithm.oid {
+        rfc5912::RSA_ENCRYPTION | rfc5912::ID_RSASSA_PSS => {
+            ("an RSA", bits_of_first(Vec::from_der(bytes).ok()?)?, 2048)
+        }
+        rfc5912::ID_DSA => {
+            let parameters = key.algorithm.parameters.as_ref()?;
+            ("a DSA", bits_of_first(parameters.decode_as().ok()?)?, 2048)
+        }
+        // After its first byte, a point has both coordinates or only one.
+        rfc5912::ID_EC_PUBLIC_KEY => match bytes.split_first()? {
+            (4, both) => ("an EC", both.len() * 4, 224),
+            (_, one) => ("an EC", one.len() * 8, 224),
+        },
         _ => return None,
     };
-    let bits: u32 = word_after(text, "Public-Key: (")?.parse().ok()?;
     (bits < least).then(|| format!("{kind} key of only {bits} bits"))
 }
 
-/// The same for the hash function of the signature.
-fn weak_hash(text: &str) -> Option<&'static str> {
-    let algorithm = word_after(text, "Signature Algorithm: ")?.to_uppercase();
-    ["MD5", "SHA1"]
-        .into_iter()
-        .find(|hash| algorithm.contains(hash))
+/// The same for the hash function of a signature.
+fn weak_hash(algorithm: ObjectIdentifier) -> Option<&'static str> {
+    const ECDSA_WITH_SHA_1: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.10045.4.1");
+    const OIW_SHA_1_WITH_RSA: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.3.14.3.2.29");
+    match algorithm {
+        rfc5912::MD_5_WITH_RSA_ENCRYPTION => Some("MD5"),
+        rfc5912::SHA_1_WITH_RSA_ENCRYPTION
+        | rfc5912::DSA_WITH_SHA_1
+        | ECDSA_WITH_SHA_1
+        | OIW_SHA_1_WITH_RSA => Some("SHA1"),
+        _ => None,
+    }
 }
 
-fn lacked_extension(text: &str) -> Option<&'static str> {
-    let demanded = [
-        ("X509v3 Key Usage", "key usage"),
-        (
-            "X509v3 Basic Constraints: critical",
-            "critical basic constraints",
-        ),
-        ("X509v3 Subject Key Identifier", "a subject key identifier"),
-    ];
-    let lacked = demanded
-        .into_iter()
-        .find(|(label, _)| !text.contains(label));
-    lacked.map(|(_, name)| name)
-}
-
-fn word_after<'t>(text: &'t str, label: &str) -> Option<&'t str> {
-    text.split_once(label)?.1.split_whitespace().next()
+/// The name or the address in an entry. No client asks a server for a name of another kind.
+fn server_name(entry: &GeneralName) -> Option<String> {
+    if let GeneralName::DnsName(name) = entry {
+        return Some(name.to_string());
+    }
+    let GeneralName::IpAddress(address) = entry else {
+        return None;
+    };
+    let v4 = <[u8; 4]>::try_from(address.as_bytes()).map(IpAddr::from);
+    let v6 = <[u8; 16]>::try_from(address.as_bytes()).map(IpAddr::from);
+    Some(v4.or(v6).ok()?.to_string())
 }
 
 fn damaged(what: &str, name: &str) -> String {
@@ -213,54 +236,60 @@ fn damaged(what: &str, name: &str) -> String {
 }
 
 impl Certificate {
-    /// Reads a certificate in PEM; `None` if it is none.
-    fn read(pem: &str) -> io::Result<Option<Self>> {
-        let asked = "x509 -noout -subject -issuer -startdate -enddate -pubkey -text -nameopt RFC2253,-esc_msb \
-                     -certopt no_subject,no_issuer,no_sigdump,no_validity";
-        let asked: Vec<&str> = asked.split_whitespace().collect();
-        let Some(said) = openssl(&asked, pem)? else {
-            return Ok(None);
+    /// `None` if the block is no certificate.
+    fn read(block: &Block) -> Option<Self> {
+        // Servers accept what RFC 5280 forbids, such as long serial numbers. A `TRUSTED CERTIFICATE` has more after its end.
+        let (certificate, _) = CertificateInner::<Raw>::from_der_partial(&block.der()?).ok()?;
+        let fields = certificate.tbs_certificate();
+        let has = |id| {
+            fields
+                .extensions()
+                .into_iter()
+                .flatten()
+                .any(|extension| extension.extn_id == id)
         };
-        let after = |word: &str| {
-            let found = said.lines().find_map(|line| line.strip_prefix(word));
-            found.map(|text| text.trim().to_owned())
+        let constraints = fields.get_extension::<BasicConstraints>().ok()?;
+        let demanded = [
+            (has(rfc5280::ID_CE_KEY_USAGE), "key usage"),
+            (
+                matches!(constraints, Some((true, _))),
+                "critical basic constraints",
+            ),
+            (
+                has(rfc5280::ID_CE_SUBJECT_KEY_IDENTIFIER),
+                "a subject key identifier",
+            ),
+        ];
+        let entries = fields.get_extension::<SubjectAltName>().ok()?;
+        let entries = entries.map_or_default(|(_, entries)| entries.0);
+        let is_address = |entry: &&GeneralName| matches!(entry, GeneralName::IpAddress(_));
+        let (addresses, others): (Vec<_>, Vec<_>) = entries.iter().partition(is_address);
+        let is_name_too = |address| {
+            others
+                .iter()
+                .any(|other| server_name(other) == server_name(address))
         };
-        let time = |word: &str| Time::read(&after(word)?);
-        let mut lines = said.lines();
-        let names = lines.find(|line| line.contains("X509v3 Subject Alternative Name:"));
-        let names = names.and_then(|_| lines.next()).unwrap_or_default();
-        let entries: Vec<&str> = names.split(',').map(str::trim).collect();
-        let mut addresses = entries
-            .iter()
-            .filter_map(|entry| entry.strip_prefix("IP Address:"));
-        let has_addresses_as_names =
-            addresses.all(|address| entries.contains(&format!("DNS:{address}").as_str()));
-        let names = names.split(',').filter_map(|name| {
-            let (kind, name) = name.trim().split_once(':')?;
-            // No client asks a server for a name of another kind.
-            matches!(kind, "DNS" | "IP Address").then(|| name.to_owned())
-        });
-        let read = || {
-            Some(Self {
-                pem: pem.to_owned(),
-                weak_key: weak_key(&said),
-                weak_hash: weak_hash(&said),
-                is_authority: said.contains("CA:TRUE"),
-                lacked_extension: lacked_extension(&said),
-                is_constrained: said.contains("X509v3 Name Constraints"),
-                has_addresses_as_names,
-                subject: after("subject=")?,
-                issuer: after("issuer=")?,
-                begins: time("notBefore=")?,
-                ends: time("notAfter=")?,
-                names: names.collect(),
-                key: self::read(&said).into_iter().next()?.text,
-            })
-        };
-        let read = read().ok_or_else(|| {
-            io::Error::other(format!("`openssl x509` prints something else: {said}"))
-        })?;
-        Ok(Some(read))
+        let time =
+            |time: x509_cert::time::Time| Time::at(time.to_unix_duration().as_secs().cast_signed());
+        let key = fields.subject_public_key_info();
+        Some(Self {
+            pem: block.text.clone(),
+            subject: fields.subject().to_string(),
+            issuer: fields.issuer().to_string(),
+            is_authority: constraints.is_some_and(|(_, constraints)| constraints.ca),
+            lacked_extension: demanded
+                .into_iter()
+                .find(|(has, _)| !has)
+                .map(|(_, name)| name),
+            is_constrained: has(rfc5280::ID_CE_NAME_CONSTRAINTS),
+            has_addresses_as_names: addresses.into_iter().all(is_name_too),
+            begins: time(fields.validity().not_before),
+            ends: time(fields.validity().not_after),
+            names: entries.iter().filter_map(server_name).collect(),
+            weak_key: weak_key(key),
+            weak_hash: weak_hash(certificate.signature_algorithm().oid),
+            key: key.subject_public_key.raw_bytes().to_vec(),
+        })
     }
 
     /// Why its key or its signature is too weak: `is signed with SHA1`.
@@ -313,20 +342,15 @@ impl Time {
         Self::EPOCH.saturating_add(SignedDuration::from_secs(seconds))
     }
 
-    /// Reads a time as `openssl` prints it: `Dec 31 23:59:59 2026 GMT`.
-    fn read(text: &str) -> Option<Self> {
-        let words = Vec::from_iter(text.split_whitespace().take(4)).join(" ");
-        let time = DateTime::strptime("%b %d %H:%M:%S %Y", words).ok()?;
-        Some(Self {
-            day: time.date().to_string(),
-            seconds: time.duration_since(Self::EPOCH).as_secs(),
-        })
+    fn at(seconds: i64) -> Self {
+        let day = Self::in_utc(seconds).date().to_string();
+        Self { day, seconds }
     }
 }
 
 /// Gives this text to `openssl`; returns what it prints, or `None` if it refuses the text.
 fn openssl(arguments: &[&str], text: &str) -> io::Result<Option<String>> {
-    // One command reads the same CA dozens of times.
+    // One command reads the same key dozens of times.
     static ANSWERS: Mutex<BTreeMap<String, String>> = Mutex::new(BTreeMap::new());
     let answers = || ANSWERS.lock().unwrap_or_else(PoisonError::into_inner);
     let question = digest(format!("{arguments:?}{text}").as_bytes());
@@ -358,6 +382,15 @@ struct Block {
     tag: String,
     /// The whole part, with its first and last line.
     text: String,
+}
+
+impl Block {
+    fn der(&self) -> Option<Vec<u8>> {
+        let lines = self.text.lines().filter(|line| !line.starts_with("-----"));
+        BASE64_STANDARD
+            .decode(String::from_iter(lines.flat_map(str::split_whitespace)))
+            .ok()
+    }
 }
 
 /// The complete parts of a PEM file.

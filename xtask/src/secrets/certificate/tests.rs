@@ -160,25 +160,17 @@ fn the_end_is_told_before_it_comes() {
 }
 
 #[test]
-fn a_time_is_read_as_it_is_printed() {
-    let read = |text: &str| Time::read(text).map(|time| (time.day, time.seconds));
-    let time = |day: &str, seconds| Some((day.to_owned(), seconds));
-    assert_eq!(read("Jan  1 00:00:00 1970 GMT"), time("1970-01-01", 0));
-    assert_eq!(
-        read("Feb 29 12:00:01 2028 GMT"),
-        time("2028-02-29", 1_835_438_401)
-    );
-    assert_eq!(
-        read("Dec 31 23:59:59 2026 GMT"),
-        time("2026-12-31", 1_798_761_599)
-    );
-    assert_eq!(
-        read("Dec 31 23:59:59 9999 GMT"),
-        time("9999-12-31", 253_402_300_799)
-    );
+fn a_time_is_shown_as_its_day() {
+    for (seconds, day) in [
+        (0, "1970-01-01"),
+        (1_835_438_401, "2028-02-29"),
+        (1_798_761_599, "2026-12-31"),
+        (253_402_300_799, "9999-12-31"),
+    ] {
+        assert_eq!(Time::at(seconds).day, day);
+    }
     assert_eq!(Time::stamp(1_798_761_599), "261231235959Z");
     assert_eq!(Time::stamp(2_524_608_000), "20500101000000Z");
-    assert_eq!(read("tomorrow"), None);
 }
 
 #[test]
@@ -236,6 +228,12 @@ fn short_keys_and_broken_hashes_are_refused_anywhere_in_the_chain() {
             "sha256",
             "CN=Authority in tls.crt has an RSA key",
         ),
+        (
+            ["ec -pkeyopt ec_paramgen_curve:prime192v1", P256],
+            "sha256",
+            "has an EC key of only 192 bits",
+        ),
+        ([P256, "rsa:2048"], "sha1", "is signed with SHA1"),
         (
             [P256, P256],
             "sha1",

@@ -187,7 +187,7 @@ impl Authority {
             return Ok(false);
         }
         let bytes = &fs::read(path)?;
-        let chain = all(File { name, bytes }).map_err(missing)?;
+        let chain = all(File { name, bytes });
         Ok(chain.is_ok_and(|chain| chain[0].weakness().is_some()))
     }
 
@@ -349,7 +349,7 @@ fn examine(
             return Ok(Err(why));
         }
     }
-    all(chain).map_err(missing)
+    Ok(all(chain))
 }
 
 /// The time in which all of these are valid.

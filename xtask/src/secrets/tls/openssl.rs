@@ -92,7 +92,7 @@ impl Request<'_> {
     /// How a new certificate differs from what was requested.
     fn defect(&self, pem: &str) -> Result<Option<String>, Failure> {
         let (name, bytes) = ("certificate", pem.as_bytes());
-        let issued = all(File { name, bytes }).map_err(missing)?;
+        let issued = all(File { name, bytes });
         let Ok([issued]) = issued.as_deref() else {
             return Ok(Some("cannot be read".to_owned()));
         };
