@@ -3,6 +3,8 @@
 //!
 //! In: a pattern. Out: whether it matches the empty text, which is the value of a missing label; or the first error for
 //! which a server rejects it. Everything else about the pattern is left to the server.
+//!
+//! Not `regex-syntax`: it refuses patterns that Prometheus accepts, such as `{id}`, `\Qa*\E` and `[[]`.
 
 use super::{Mistake, mistake};
 

@@ -59,7 +59,8 @@ pub(super) fn remote(host: &str, command: &str, terminal: Terminal) -> String {
     format!("{ssh} {host} {command}")
 }
 
-/// One word, in double quotes if it contains single quotes.
+/// One word, in double quotes if it contains single quotes. Not `shlex`, which quotes `a=b` and changes quotes within a word:
+/// people read these lines, and containers are recreated when their commands change.
 fn quoted(word: &str) -> Cow<'_, str> {
     if is_plain(word) {
         return word.into();

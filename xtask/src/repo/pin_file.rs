@@ -1,4 +1,6 @@
 //! Edits the images of `spec/images.toml`, and keeps its comments and layout.
+//!
+//! It replaces spans of `toml`. `toml_edit` turns on features of their parser, which every first build would then compile twice.
 
 use std::collections::BTreeMap;
 use std::io::Write as _;
