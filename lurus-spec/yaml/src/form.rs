@@ -3,21 +3,23 @@
 //! In: a tree in which some strings are open. Out: its text, once for each set of values. Such texts differ only where the open
 //! strings are, so the rest of the tree is printed only once.
 
-use super::Node;
-use super::print::{indent, json_value, nothing, yaml_value};
+use std::cell::RefCell;
+use std::ops::Range;
 
-/// A tree that is printed except for its open strings. Each of them has a `T`, from which its text is made later.
+use super::Node;
+use super::print::{self, Format};
+
+/// A printed tree, and the places of its open strings. Each of them has a `T`, from which its text is made later.
 #[derive(Debug)]
 pub struct Form<T> {
     text: String,
     open: Vec<Open<T>>,
-    print: fn(&mut String, &Node, usize),
+    format: Format,
 }
 
 #[derive(Debug)]
 struct Open<T> {
-    /// The length of the text before it.
-    at: usize,
+    place: Range<usize>,
     column: usize,
     node: fn(String) -> Node,
     value: T,
@@ -30,15 +32,7 @@ impl<T> Form<T> {
     /// # Panics
     /// A map has a key twice.
     pub fn yaml(tree: &Node, column: usize, open: impl Fn(&str) -> Option<T>) -> Self {
-        let mut form = Self::new(|out, value, column| yaml_value(out, value, column, &mut nothing));
-        indent(&mut form.text, column);
-        yaml_value(
-            &mut form.text,
-            tree,
-            column,
-            &mut leave(&mut form.open, open),
-        );
-        form
+        Self::new(Format::Yaml, tree, column, &open)
     }
 
     /// A JSON document, which ends with a line break. `open` decides which strings are open; keys never are.
@@ -46,18 +40,30 @@ impl<T> Form<T> {
     /// # Panics
     /// A map has a key twice.
     pub fn json(tree: &Node, open: impl Fn(&str) -> Option<T>) -> Self {
-        let mut form = Self::new(|out, value, column| json_value(out, value, column, &mut nothing));
-        json_value(&mut form.text, tree, 0, &mut leave(&mut form.open, open));
+        let mut form = Self::new(Format::Json, tree, 0, &open);
         form.text.push('\n');
         form
     }
 
-    fn new(print: fn(&mut String, &Node, usize)) -> Self {
-        Self {
-            text: String::new(),
-            open: Vec::new(),
-            print,
-        }
+    fn new(format: Format, tree: &Node, column: usize, open: &dyn Fn(&str) -> Option<T>) -> Self {
+        let (mut text, found) = (String::new(), RefCell::new(Vec::new()));
+        print::tree(&mut text, format, tree, column, &|node, place, column| {
+            let (text, node): (_, fn(String) -> Node) = match node {
+                Node::Str(text) => (text, Node::Str),
+                Node::Block(text) => (text, Node::Block),
+                Node::Null | Node::Bool(_) | Node::Int(_) | Node::Seq(_) | Node::Map(_) => return,
+            };
+            if let Some(value) = open(text) {
+                found.borrow_mut().push(Open {
+                    place,
+                    column,
+                    node,
+                    value,
+                });
+            }
+        });
+        let open = found.into_inner();
+        Self { text, open, format }
     }
 
     /// Adds the text to `out`; `fill` gives the texts of the open strings.
@@ -65,42 +71,22 @@ impl<T> Form<T> {
         out.reserve(self.text.len());
         let mut done = 0;
         for open in &self.open {
-            out.push_str(&self.text[done..open.at]);
-            (self.print)(out, &(open.node)(fill(&open.value)), open.column);
-            done = open.at;
+            out.push_str(&self.text[done..open.place.start]);
+            print::string(
+                out,
+                self.format,
+                &(open.node)(fill(&open.value)),
+                open.column,
+            );
+            done = open.place.end;
         }
         out.push_str(&self.text[done..]);
     }
 }
 
-/// Leaves out the open strings, and notes where they belong.
-fn leave<T>(
-    left: &mut Vec<Open<T>>,
-    open: impl Fn(&str) -> Option<T>,
-) -> impl FnMut(usize, &Node, usize) -> bool {
-    move |at, node, column| {
-        let (text, node): (_, fn(String) -> Node) = match node {
-            Node::Str(text) => (text, Node::Str),
-            Node::Block(text) => (text, Node::Block),
-            Node::Null | Node::Bool(_) | Node::Int(_) | Node::Seq(_) | Node::Map(_) => {
-                return false;
-            }
-        };
-        let value = open(text);
-        let is_open = value.is_some();
-        left.extend(value.map(|value| Open {
-            at,
-            column,
-            node,
-            value,
-        }));
-        is_open
-    }
-}
-
 #[cfg(test)]
 mod tests {
-    use crate::{Form, Node, map, seq};
+    use crate::{Form, Node, commented, map, seq};
 
     #[test]
     fn a_filled_form_is_the_text_of_the_filled_tree() {
@@ -109,7 +95,8 @@ mod tests {
             ("lines", Node::block("?")),
             ("list", seq([seq(["?", "closed"]), map([("?", "?")])])),
             ("closed", Node::str("yes")),
-        ]);
+        ])
+        .with(commented("last", "Why."), "?");
         let open = |text: &str| (text == "?").then_some(());
         for value in ["plain", "no", "a: \"b\"", "", "two\nlines\n"] {
             let filled =

@@ -1,7 +1,7 @@
 //! YAML and JSON from one tree: [`Node`]s in, text out, the same bytes for the same tree.
 //!
-//! Quoting is decided here, once: a string is plain only where every reader of YAML 1.1 and of YAML 1.2 sees the same string, and
-//! double-quoted as in JSON everywhere else. So `yes`, `22:22`, `1_000`, `2026-11-22` and `<<` stay strings in Go, C and Python alike.
+//! A string is plain only where every reader of YAML 1.1 and of YAML 1.2 sees the same string, and double-quoted everywhere else.
+//! So `yes`, `22:22`, `1_000`, `2026-11-22` and `<<` stay strings in Go, C and Python alike.
 //! This package must not know what it prints: no key of any product or place is named here.
 //!
 //! It is a package of its own so that it can always be optimised: every command reads and prints thousands of files, and the
@@ -12,18 +12,20 @@ use std::borrow::Cow;
 use lurus_literal::Port;
 
 mod form;
+mod key;
 mod print;
 pub mod read;
 mod value;
 
 pub use form::Form;
+pub use key::{Key, commented};
 pub use value::{value, values};
 
-use print::{indent, json_value, nothing, yaml_key, yaml_value};
+use print::Format;
 
 /// A value of a YAML or JSON document.
 ///
-/// There are no anchors, tags, comments or floating-point numbers: what a generated file says is said in full, and a fraction is a string
+/// There are no anchors, tags or floating-point numbers: what a generated file says is said in full, and a fraction is a string
 /// whose reader parses it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Node {
@@ -43,9 +45,6 @@ pub enum Node {
     /// Keys and values in the author's order. A key that stands twice is a bug of the author, and printing it panics.
     Map(Vec<(Key, Node)>),
 }
-
-/// A key of a [`Node::Map`]: most are words of a format, which are compiled in.
-pub type Key = Cow<'static, str>;
 
 /// A YAML file: a comment line that says where the file comes from, then the tree.
 ///
@@ -79,9 +78,7 @@ pub fn documents<'a>(header: &str, nodes: impl IntoIterator<Item = &'a Node>) ->
 
 /// Adds a key to a YAML document, in a line of its own that begins at this column. Its value has to follow, further to the right.
 pub fn key(out: &mut String, key: &str, column: usize) {
-    indent(out, column);
-    yaml_key(out, key, column);
-    out.push('\n');
+    print::key(out, key, column);
 }
 
 /// A [`Node::Map`] with these entries, in this order.
@@ -188,6 +185,21 @@ impl Node {
         }
     }
 
+    /// The same tree without the comments of its keys.
+    #[must_use]
+    pub fn without_comments(&self) -> Node {
+        match self {
+            Node::Null | Node::Bool(_) | Node::Int(_) | Node::Str(_) | Node::Block(_) => {
+                self.clone()
+            }
+            Node::Seq(items) => seq(items.iter().map(Node::without_comments)),
+            Node::Map(entries) => {
+                let entries = entries.iter();
+                map(entries.map(|(key, value)| (key.to_string(), value.without_comments())))
+            }
+        }
+    }
+
     /// The value of a key, if the node is a map that has it.
     pub fn get(&self, key: &str) -> Option<&Node> {
         let Node::Map(entries) = self else {
@@ -212,8 +224,7 @@ impl Node {
     /// # Panics
     /// A map has a key twice.
     pub fn print(&self, out: &mut String, column: usize) {
-        indent(out, column);
-        yaml_value(out, self, column, &mut nothing);
+        print::tree(out, Format::Yaml, self, column, &|_, _, _| {});
     }
 
     /// The tree as one JSON document, indented by two spaces, which ends with a line break.
@@ -222,7 +233,7 @@ impl Node {
     /// A map has a key twice.
     pub fn to_json(&self) -> String {
         let mut out = String::new();
-        json_value(&mut out, self, 0, &mut nothing);
+        print::tree(&mut out, Format::Json, self, 0, &|_, _, _| {});
         out.push('\n');
         out
     }

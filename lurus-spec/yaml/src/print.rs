@@ -1,103 +1,234 @@
-//! How a tree is printed: as YAML and as JSON.
+//! Prints a tree with `serde_yaml` and `serde_json`.
+//!
+//! The serializers lay out and escape. The style of each string is chosen here, because digests of the text name Jobs and decide
+//! which members restart: it must not change with a release of the library.
 
-use std::fmt::Write as _;
+use std::cell::RefCell;
+use std::ops::Range;
+use std::{fmt, io, iter, mem};
+
+use serde_core::ser::{Serialize, SerializeMap, Serializer};
+use serde_yaml::{DoubleQuoted, LitStr};
 
 use super::{Key, Node};
 
-/// Decides whether a value is left out of the text, by the length of the text before it, the value itself and its column.
-pub(super) type Leave<'a> = dyn FnMut(usize, &Node, usize) -> bool + 'a;
-
-/// Leaves nothing out.
-pub(super) fn nothing(_: usize, _: &Node, _: usize) -> bool {
-    false
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Format {
+    Yaml,
+    Json,
 }
 
-/// Prints a value whose place is already reached, and ends its last line. `column` is where its other lines begin.
-pub(super) fn yaml_value(out: &mut String, value: &Node, column: usize, leave: &mut Leave<'_>) {
-    if leave(out.len(), value, column) {
-        return;
-    }
-    match value {
-        Node::Seq(items) if !items.is_empty() => return yaml_items(out, items, column, leave),
-        Node::Map(entries) if !entries.is_empty() => {
-            return yaml_entries(out, entries, column, leave);
-        }
-        // Readers disagree about the indentation of a block at the root.
-        Node::Block(text) if column > 0 && fits_a_block(text) => return block(out, text, column),
-        Node::Str(text) => plain_or_quoted(out, text),
-        Node::Null
-        | Node::Bool(_)
-        | Node::Int(_)
-        | Node::Block(_)
-        | Node::Seq(_)
-        | Node::Map(_) => {
-            json_value(out, value, column, leave);
-        }
-    }
+/// Hears of each string that is a value: the node, where it was printed, and its column.
+pub(super) type OnString<'a> = dyn Fn(&Node, Range<usize>, usize) + 'a;
+
+/// Appends a tree whose lines begin at this column.
+pub(super) fn tree(
+    out: &mut String,
+    format: Format,
+    node: &Node,
+    column: usize,
+    on_string: &OnString<'_>,
+) {
+    append(out, format, node, column, column, on_string);
+}
+
+/// Appends a string as [`tree`] has printed another one at this column.
+pub(super) fn string(out: &mut String, format: Format, node: &Node, column: usize) {
+    // The serializer indents the lines of a block by one step.
+    let margin = column.saturating_sub(STEP);
+    append(out, format, node, margin, column, &|_, _, _| {});
+}
+
+/// Appends a key whose value follows in lines of its own.
+pub(super) fn key(out: &mut String, key: &str, column: usize) {
+    let entry = Node::Map(vec![(key.to_owned().into(), Node::Null)]);
+    entry.print(out, column);
+    out.truncate(out.len() - " null\n".len());
     out.push('\n');
 }
 
-fn yaml_items(out: &mut String, items: &[Node], column: usize, leave: &mut Leave<'_>) {
-    for (index, item) in items.iter().enumerate() {
-        if index > 0 {
-            indent(out, column);
+const STEP: usize = 2;
+
+fn append(
+    out: &mut String,
+    format: Format,
+    node: &Node,
+    margin: usize,
+    column: usize,
+    on_string: &OnString<'_>,
+) {
+    let printer = Printer {
+        text: RefCell::new(mem::take(out)),
+        format,
+        margin,
+        on_string,
+    };
+    let value = Placed {
+        printer: &printer,
+        node,
+        column,
+    };
+    match format {
+        Format::Yaml => yaml(&mut &printer, &value),
+        Format::Json => serde_json::to_writer_pretty(&printer, &value).expect("every tree is JSON"),
+    }
+    *out = printer.text.into_inner();
+}
+
+fn yaml(out: &mut impl fmt::Write, value: &impl Serialize) {
+    let options = serde_yaml::ser_options! {
+        indent_step: STEP,
+        compact_list_indent: false,
+        prefer_block_scalars: false,
+        min_fold_chars: 0,
+    };
+    serde_yaml::to_fmt_writer_with_options(out, value, options).expect("every tree is YAML");
+}
+
+/// The text so far. A serializer writes to it, and the values that it prints may edit what it has just written.
+struct Printer<'a> {
+    text: RefCell<String>,
+    format: Format,
+    /// The indentation of every line of YAML.
+    margin: usize,
+    on_string: &'a OnString<'a>,
+}
+
+impl fmt::Write for &Printer<'_> {
+    fn write_str(&mut self, part: &str) -> fmt::Result {
+        let mut text = self.text.borrow_mut();
+        // The serializer writes each line break on its own.
+        let starts_line = matches!(text.as_bytes(), [] | [.., b'\n']);
+        if starts_line && !matches!(part.as_bytes(), [] | [b'\n']) {
+            text.extend(iter::repeat_n(' ', self.margin));
         }
-        out.push_str("- ");
-        yaml_value(out, item, column + 2, leave);
+        text.push_str(part);
+        Ok(())
     }
 }
 
-fn yaml_entries(out: &mut String, entries: &[(Key, Node)], column: usize, leave: &mut Leave<'_>) {
-    refuse_repeated(entries);
-    for (index, (key, value)) in entries.iter().enumerate() {
-        if index > 0 {
-            indent(out, column);
-        }
-        yaml_key(out, key, column);
-        let has_lines = matches!(value, Node::Seq(_) | Node::Map(_)) && !value.is_empty();
-        if has_lines {
-            out.push('\n');
-            indent(out, column + 2);
+impl io::Write for &Printer<'_> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        let part = str::from_utf8(bytes).map_err(io::Error::other)?;
+        let mut text = self.text.borrow_mut();
+        // JSON allows some characters in a string that nobody would see, and that YAML around it does not allow.
+        let is_hidden = |c| c >= '\u{7f}' && needs_escape(c);
+        if bytes.iter().all(|byte| *byte < 0x7f) {
+            text.push_str(part);
         } else {
-            out.push(' ');
+            for c in part.chars() {
+                if is_hidden(c) {
+                    text.push_str(&format!("\\u{:04x}", u32::from(c)));
+                } else {
+                    text.push(c);
+                }
+            }
         }
-        yaml_value(out, value, column + 2, leave);
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
     }
 }
 
-/// Prints the key of an entry whose place is already reached, with its colon.
-pub(super) fn yaml_key(out: &mut String, key: &str, column: usize) {
-    let start = out.len();
-    plain_or_quoted(out, key);
-    // YAML readers look at most 1024 characters ahead for the colon; a longer key has to announce itself.
-    if out.len() - start > 1024 {
-        out.insert_str(start, "? ");
-        out.push('\n');
-        indent(out, column);
+impl Printer<'_> {
+    fn key<M: SerializeMap>(&self, map: &mut M, key: &Key) -> Result<(), M::Error> {
+        // Up to this length, a key with escapes still fits the 1024 characters in which YAML looks for its colon.
+        const LONGEST: usize = 170;
+        if self.format == Format::Json {
+            return map.serialize_key(&**key);
+        }
+        let start = self.text.borrow().len();
+        if is_plain(key) || key.len() > LONGEST {
+            map.serialize_key(&**key)?;
+        } else {
+            // The serializer takes no style for a key.
+            map.serialize_key("k")?;
+            let mut text = self.text.borrow_mut();
+            let before = text.len() - "k:".len();
+            text.truncate(before);
+            yaml(&mut *text, &DoubleQuoted(&**key));
+            text.pop();
+            text.push(':');
+        }
+        if let Some(comment) = &key.comment {
+            self.comment(start, comment);
+        }
+        Ok(())
     }
-    out.push(':');
+
+    /// Puts a comment above the first line that was written to after `start`. The serializer would put it below the key.
+    fn comment(&self, start: usize, comment: &str) {
+        let mut text = self.text.borrow_mut();
+        let start = text.len() - text[start..].trim_start_matches('\n').len();
+        let start = text[..start].rfind('\n').map_or(0, |at| at + 1);
+        let margin = " ".repeat(text[start..].find(|c| c != ' ').unwrap_or_default());
+        let line = |line: &str| format!("{margin}# {}", line.replace(needs_escape, " "));
+        let lines = comment
+            .lines()
+            .map(|it| line(it).trim_end().to_owned() + "\n");
+        text.insert_str(start, &String::from_iter(lines));
+    }
 }
 
-/// Prints a literal block: `|`, how its end is meant, and its lines.
-fn block(out: &mut String, text: &str, column: usize) {
-    out.push('|');
-    // Without the digit a reader takes the spaces of the first line for indentation.
-    if text.trim_start_matches('\n').starts_with(' ') {
-        out.push('2');
-    }
-    let body = text.trim_end_matches('\n');
-    match text.len() - body.len() {
-        0 => out.push('-'),
-        1 => {}
-        2.. => out.push('+'),
-    }
-    out.push('\n');
-    for line in text.lines() {
-        if !line.is_empty() {
-            indent(out, column);
-            out.push_str(line);
+/// A node, and the column at which its further lines begin.
+struct Placed<'a> {
+    printer: &'a Printer<'a>,
+    node: &'a Node,
+    column: usize,
+}
+
+impl Serialize for Placed<'_> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let Self {
+            printer,
+            node,
+            column,
+        } = *self;
+        let inner = |node| Placed {
+            printer,
+            node,
+            column: column + STEP,
+        };
+        match node {
+            Node::Null => serializer.serialize_unit(),
+            Node::Bool(value) => serializer.serialize_bool(*value),
+            Node::Int(value) => serializer.serialize_i64(*value),
+            Node::Str(text) | Node::Block(text) => {
+                let start = printer.text.borrow().len();
+                let done = self.string(text, serializer)?;
+                let text = printer.text.borrow();
+                let start = text.len() - text[start..].trim_start_matches(' ').len();
+                (printer.on_string)(node, start..text.len(), column);
+                Ok(done)
+            }
+            Node::Seq(items) => serializer.collect_seq(items.iter().map(inner)),
+            Node::Map(entries) => {
+                refuse_repeated(entries);
+                let mut map = serializer.serialize_map(Some(entries.len()))?;
+                for (key, value) in entries {
+                    printer.key(&mut map, key)?;
+                    map.serialize_value(&inner(value))?;
+                }
+                map.end()
+            }
         }
-        out.push('\n');
+    }
+}
+
+impl Placed<'_> {
+    fn string<S: Serializer>(&self, text: &str, serializer: S) -> Result<S::Ok, S::Error> {
+        let is_block = matches!(self.node, Node::Block(_));
+        match self.printer.format {
+            Format::Json => serializer.serialize_str(text),
+            // Readers disagree about the indentation of a block at the root.
+            Format::Yaml if is_block && self.column > 0 && fits_a_block(text) => {
+                LitStr(text).serialize(serializer)
+            }
+            Format::Yaml if !is_block && is_plain(text) => serializer.serialize_str(text),
+            Format::Yaml => DoubleQuoted(text).serialize(serializer),
+        }
     }
 }
 
@@ -120,14 +251,6 @@ fn fits_a_block(text: &str) -> bool {
     // Nearly all text is ASCII, which is faster to check.
     let plain = || bytes.chunks(64).all(all_stand) || !text.contains(escaped);
     !empty && !invisible && plain()
-}
-
-fn plain_or_quoted(out: &mut String, text: &str) {
-    if is_plain(text) {
-        out.push_str(text)
-    } else {
-        quoted(out, text)
-    }
 }
 
 /// Whether every reader takes the unquoted text for exactly this string.
@@ -158,92 +281,12 @@ fn is_reserved(text: &str) -> bool {
     text.len() <= LONGEST && WORDS.iter().any(|word| text.eq_ignore_ascii_case(word))
 }
 
-/// Prints a string as JSON does, which every YAML reader takes for the same string.
-fn quoted(out: &mut String, text: &str) {
-    let plain = |byte: u8| matches!(byte, b' '..=b'~') && !matches!(byte, b'"' | b'\\');
-    out.push('"');
-    let mut rest = text;
-    // Characters that need no escape are copied in bulk: they are nearly all of every text.
-    while let Some(at) = rest.bytes().position(|byte| !plain(byte)) {
-        out.push_str(&rest[..at]);
-        // All bytes before it are characters of their own, so another one begins here.
-        let mut chars = rest[at..].chars();
-        match chars.next() {
-            Some('\n') => out.push_str("\\n"),
-            Some('\r') => out.push_str("\\r"),
-            Some('\t') => out.push_str("\\t"),
-            Some(c @ ('"' | '\\')) => out.extend(['\\', c]),
-            Some(c) if needs_escape(c) => {
-                write!(out, "\\u{:04x}", u32::from(c)).expect("writing to a String cannot fail");
-            }
-            Some(c) => out.push(c),
-            None => {}
-        }
-        rest = chars.as_str();
-    }
-    out.push_str(rest);
-    out.push('"');
-}
-
 /// Characters that YAML does not let stand for themselves, or that YAML 1.1 takes for a line break; all of them fit in four digits.
 fn needs_escape(c: char) -> bool {
     matches!(
         c,
         '\u{0}'..='\u{1f}' | '\u{7f}'..='\u{9f}' | '\u{2028}' | '\u{2029}' | '\u{feff}' | '\u{fffe}' | '\u{ffff}'
     )
-}
-
-pub(super) fn json_value(out: &mut String, value: &Node, column: usize, leave: &mut Leave<'_>) {
-    if leave(out.len(), value, column) {
-        return;
-    }
-    match value {
-        Node::Null => out.push_str("null"),
-        Node::Bool(value) => out.push_str(if *value { "true" } else { "false" }),
-        Node::Int(value) => write!(out, "{value}").expect("writing to a String cannot fail"),
-        Node::Str(text) | Node::Block(text) => quoted(out, text),
-        Node::Seq(items) if items.is_empty() => out.push_str("[]"),
-        Node::Map(entries) if entries.is_empty() => out.push_str("{}"),
-        Node::Seq(items) => {
-            out.push('[');
-            for (index, item) in items.iter().enumerate() {
-                json_line(out, index, column + 2);
-                json_value(out, item, column + 2, leave);
-            }
-            out.push('\n');
-            indent(out, column);
-            out.push(']');
-        }
-        Node::Map(entries) => {
-            refuse_repeated(entries);
-            out.push('{');
-            for (index, (key, value)) in entries.iter().enumerate() {
-                json_line(out, index, column + 2);
-                quoted(out, key);
-                out.push_str(": ");
-                json_value(out, value, column + 2, leave);
-            }
-            out.push('\n');
-            indent(out, column);
-            out.push('}');
-        }
-    }
-}
-
-/// Begins the line of the item at `index`.
-fn json_line(out: &mut String, index: usize, column: usize) {
-    out.push_str(if index > 0 { ",\n" } else { "\n" });
-    indent(out, column);
-}
-
-pub(super) fn indent(out: &mut String, column: usize) {
-    const SPACES: &str = "                                ";
-    let mut left = column;
-    while left > SPACES.len() {
-        out.push_str(SPACES);
-        left -= SPACES.len();
-    }
-    out.push_str(&SPACES[..left]);
 }
 
 /// A repeated key is dropped by one reader and refused by the next, so it must not be printed.

@@ -13,7 +13,7 @@ fn meaning(node: &Node) -> Value {
         Node::Seq(items) => items.iter().map(meaning).collect(),
         Node::Map(entries) => entries
             .iter()
-            .map(|(key, value)| (key.clone(), meaning(value)))
+            .map(|(key, value)| (key.to_string(), meaning(value)))
             .collect(),
     }
 }
@@ -111,7 +111,7 @@ fn text_is_quoted_if_yaml_would_read_something_else() {
     }
     assert_eq!(
         Node::str("\"\\\n\t\u{1b}\u{85}ä").to_yaml(),
-        "\"\\\"\\\\\\n\\t\\u001b\\u0085ä\"\n"
+        "\"\\\"\\\\\\n\\t\\e\\Nä\"\n"
     );
 }
 
@@ -184,6 +184,31 @@ texts:
 "#;
     assert_eq!(document("generated", &node), expected);
     round_trip(&node);
+}
+
+#[test]
+fn a_comment_stands_above_any_key() {
+    let item = map([(commented("first", "Of an item."), Node::block("a\n\n"))])
+        .with(commented("a b", "Two\nlines."), seq([1]));
+    let inner = map([(commented("list", "Of a list."), seq([item]))]);
+    let node = map([(commented("map", "Of a map."), inner)]);
+    let expected = r#"# Of a map.
+map:
+  # Of a list.
+  list:
+    # Of an item.
+    - first: |+
+        a
+
+      # Two
+      # lines.
+      "a b":
+        - 1
+"#;
+    assert_eq!(node.to_yaml(), expected);
+    round_trip(&node);
+    assert_eq!(node.without_comments(), node);
+    assert!(!node.without_comments().to_yaml().contains('#'));
 }
 
 #[test]
@@ -270,7 +295,10 @@ fn any_node() -> impl Strategy<Value = Node> {
     leaf.prop_recursive(4, 24, 4, |inner| {
         prop_oneof![
             prop::collection::vec(inner.clone(), 0..4).prop_map(Node::Seq),
-            prop::collection::btree_map(hostile(), inner, 0..4).prop_map(map),
+            prop::collection::btree_map(hostile(), (hostile(), inner), 0..4).prop_map(|entries| {
+                let entries = entries.into_iter();
+                map(entries.map(|(key, (comment, value))| (commented(key, comment), value)))
+            }),
         ]
     })
 }

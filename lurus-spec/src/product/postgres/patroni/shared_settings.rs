@@ -15,7 +15,7 @@ pub(super) fn tags(
     let (Some(_), Some(settings)) = (lowering.elections(), bootstrap.get("dcs")) else {
         return others;
     };
-    let digest = digest(settings.to_yaml().as_bytes());
+    let digest = digest(settings.without_comments().to_yaml().as_bytes());
     Some(
         others
             .unwrap_or_else(Node::empty_map)
