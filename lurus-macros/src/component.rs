@@ -54,6 +54,8 @@ struct ComponentOption {
     needs: Option<TargetFeature>,
     /// Whether the option also works on platforms that provide the component's function.
     entrusted: bool,
+    /// The help of the finding that refuses a second value; `None` if the last one wins.
+    once: Option<String>,
     /// The setter's call, or the argument of `new`, as an author types it; the manual finds one where it is not said.
     call: Option<String>,
     /// Types whose own calls the manual lists with the option.

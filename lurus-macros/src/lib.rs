@@ -100,7 +100,7 @@ pub fn secret(input: TokenStream) -> TokenStream {
 ///
 /// | field | meaning | setter |
 /// |---|---|---|
-/// | `port: Option<Setting<Port>>` | at most one value | `.port(value)`; if it is set twice, the last value wins |
+/// | `port: Option<Setting<Port>>` | at most one value | `.port(value)`; if it is set twice, the last value wins, except with `once` |
 /// | `streams: Vec<Setting<Stream>>` | any number of values | `.stream(value)`, which adds one |
 /// | `backend: Setting<PatroniRef>` | exactly one value | none: an argument of `new`, in the order of the fields |
 ///
@@ -125,6 +125,7 @@ pub fn secret(input: TokenStream) -> TokenStream {
 /// | `required` | for `Setting<T>` fields: an argument of `new`. Needs `plain`, since refused text would leave no value |
 /// | `plain` | the setter takes `T` itself, and not `impl Into<Input<T>>`: for flags, numbers, references and structs |
 /// | `manual` | the author writes the setter, because it takes more than one value. It is `#[track_caller]`, and takes `Origin::caller()` first |
+/// | `once = "add a second service"` | a second, different value is an error with this help: for work, destinations and logins, which an author may expect to add up. `T` implements `PartialEq`. A `manual` setter calls `Meta::set_once` instead |
 /// | `call = ".header(\"Accept\", \"*/*\")"` | how the setter is called, for the manual; of a required field, its argument of `new`. Left out where the manual can tell by the type |
 /// | `values(Stream, Discard)` | types that have a [`macro@manual`]: the manual says with the option how their values are made |
 ///

@@ -47,15 +47,22 @@ fn a_host_gets_only_the_passwords_of_the_images_that_it_pulls() {
 
 #[test]
 fn a_login_that_no_image_needs_is_a_warning() {
-    for (registry, help) in [
-        ("registry.example.org", "come from: registry.example.com"),
-        ("registry.example.com", "only the first login"),
+    for (registry, title, help) in [
+        (
+            "registry.example.org",
+            "the login to registry.example.org as bot is not used",
+            "come from: registry.example.com",
+        ),
+        (
+            "registry.example.com",
+            "`.registry_login(…)` is set twice",
+            "use one login",
+        ),
     ] {
         let mut cluster = private("registry.example.com", "1");
         cluster.registry_login(registry, "bot", "second");
         let said = format!("{:?}", found(&cluster));
-        let title = format!("the login to {registry} as bot is not used");
-        assert!(said.contains(&title) && said.contains(help), "{said}");
+        assert!(said.contains(title) && said.contains(help), "{said}");
     }
 }
 

@@ -121,6 +121,7 @@ const CASES: &[(&str, Case)] = &[
     ("L0115", Case::Together(neighbours::l0115)),
     ("L0116", Case::Compiled(plan_public::l0116)),
     ("L0117", Case::Described(limits::l0117)),
+    ("L0118", Case::Described(names::l0118)),
     ("L0201", Case::Described(placement::l0201)),
     ("L0202", Case::Described(placement::l0202)),
     ("L0203", Case::Described(placement::l0203)),

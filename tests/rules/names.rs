@@ -37,3 +37,19 @@ pub(crate) fn l0102() -> Cluster {
     );
     cluster
 }
+
+/// A second migration. The memory may be overridden, and the same value drops nothing.
+pub(crate) fn l0118() -> Cluster {
+    let mut cluster = empty();
+    let web = Service::new("web", ImageRef::new("app"))
+        .on(NODES)
+        .memory("1GiB")
+        .setup(["shop", "create-owner"])
+        .migrate(["shop", "migrate"]);
+    cluster.add(
+        web.memory("512MiB")
+            .setup(["shop", "create-owner"])
+            .migrate(["shop", "load-fixtures"]),
+    );
+    cluster
+}

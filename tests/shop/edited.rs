@@ -118,7 +118,7 @@ fn edited(mut cluster: Cluster) -> Cluster {
         cluster = tutorial::with_cache(cluster, memory);
     }
     if let Some(release) = variable::<String>("RELEASE").filter(|_| !cluster.development) {
-        cluster = tutorial::with_application(cluster, &release);
+        cluster = tutorial::with_application(cluster, &release, tutorial::MIGRATION);
     }
     if std::env::var("MAILER").is_ok() && !cluster.development {
         cluster.secret("mail-token");

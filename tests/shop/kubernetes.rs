@@ -30,21 +30,22 @@ pub(crate) fn clusters(stage: u8) -> Vec<Cluster> {
 
 fn with_release(shop: Cluster) -> Cluster {
     let set = |name| variable::<String>(name).filter(|text| !text.is_empty());
-    let mut shop = tutorial::with_application(shop, &set("RELEASE").expect("the test sets it"));
+    // Like Alembic, the migration refuses a schema that is newer than its release.
+    let migration = r#"psql "$DATABASE_URL" -c "CREATE TABLE IF NOT EXISTS runs (release int)" &&
+        [ "$(psql "$DATABASE_URL" -Atc "SELECT count(*) FROM runs WHERE release > $RELEASE")" = 0 ] &&
+        psql "$DATABASE_URL" -c "INSERT INTO runs VALUES ($RELEASE)""#;
+    let migration = set("MIGRATION").unwrap_or_else(|| migration.replace('\n', " "));
+    let release = set("RELEASE").expect("the test sets it");
+    let mut shop = tutorial::with_application(shop, &release, &migration);
     edit(&mut shop, |mut web: Service| {
-        // Like Alembic, the migration refuses a schema that is newer than its release.
-        let migration = r#"psql "$DATABASE_URL" -c "CREATE TABLE IF NOT EXISTS runs (release int)" &&
-            [ "$(psql "$DATABASE_URL" -Atc "SELECT count(*) FROM runs WHERE release > $RELEASE")" = 0 ] &&
-            psql "$DATABASE_URL" -c "INSERT INTO runs VALUES ($RELEASE)""#;
         web = web
             .timeout("10s")
-            .migrate(["sh", "-c", &migration.replace('\n', " ")])
             .setup(["sh", "-c", "echo $RELEASE > /var/lib/postgresql/setup"]);
         if set("NAMED").is_some() {
             web = web.env("NAME", Own::Name);
         }
-        if let Some(command) = set("MIGRATION") {
-            web = web.migrate(["sh", "-c", &command]).migrate_timeout("10s");
+        if set("MIGRATION").is_some() {
+            web = web.migrate_timeout("10s");
         }
         match set("CRASHES") {
             Some(_) => web.command(["false"]),

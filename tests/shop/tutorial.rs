@@ -13,9 +13,10 @@ pub(crate) fn with_cache(mut shop: Cluster, memory: Size) -> Cluster {
     shop
 }
 
+pub(crate) const MIGRATION: &str = r#"psql "$DATABASE_URL" -c "CREATE TABLE IF NOT EXISTS runs (release int); INSERT INTO runs VALUES ($RELEASE)""#;
+
 /// Replaces the placeholder with an application whose page lists each run of its migration.
-pub(crate) fn with_application(mut shop: Cluster, release: &str) -> Cluster {
-    let migration = r#"psql "$DATABASE_URL" -c "CREATE TABLE IF NOT EXISTS runs (release int); INSERT INTO runs VALUES ($RELEASE)""#;
+pub(crate) fn with_application(mut shop: Cluster, release: &str, migration: &str) -> Cluster {
     let dsn = Patroni::new("pg").reference().primary().dsn("app");
     for web in all::<Service>(&mut shop) {
         *web = Service::new("web", ImageRef::new("postgres"))

@@ -31,6 +31,8 @@ pub(super) struct Keys {
     /// Types whose own calls the manual lists with the option.
     pub(super) values: Option<Vec<Path>>,
     pub(super) entrusted: Option<Path>,
+    /// What to write in place of a second call.
+    pub(super) once: Option<LitStr>,
 }
 
 impl Keys {
@@ -42,6 +44,7 @@ impl Keys {
                 match key(&meta).as_str() {
                     "default" => set_text(mistakes, &meta, &mut keys.default)?,
                     "default_value" => set_text(mistakes, &meta, &mut keys.default_value)?,
+                    "once" => set_text(mistakes, &meta, &mut keys.once)?,
                     "call" => set_text(mistakes, &meta, &mut keys.call)?,
                     "required" => set_once(mistakes, &meta, &mut keys.required, path),
                     "plain" => set_once(mistakes, &meta, &mut keys.plain, path),
@@ -80,7 +83,7 @@ impl Keys {
                         let why = format!(
                             "`{key}` is not a key of `#[option]`: write `default`, \
                              `default_value`, `cost`, `needs`, `entrusted`, `each`, `required`, \
-                             `plain`, `manual`, `call` or `values`"
+                             `plain`, `manual`, `once`, `call` or `values`"
                         );
                         mistakes.add(&path, why);
                         return skip_value(&meta);

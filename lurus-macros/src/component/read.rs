@@ -9,7 +9,7 @@ use crate::component::attribute::{Keys, named, read_kind};
 use crate::component::documented::paragraphs;
 use crate::component::field::Wrapped;
 use crate::component::mistake::{Mistakes, one_of};
-use crate::component::{Component, ComponentOption};
+use crate::component::{Arity, Component, ComponentOption, SetterArgument};
 
 impl Component {
     pub(super) fn read(input: &DeriveInput) -> syn::Result<Self> {
@@ -114,6 +114,12 @@ impl ComponentOption {
             Wrapped::Each(ty) => (ty, keys.each(field, mistakes)),
             Wrapped::Required(ty) => (ty, keys.required(field, mistakes)),
         };
+        let is_derived =
+            matches!(arity, Arity::Optional { .. }) && !matches!(argument, SetterArgument::Manual);
+        if let Some(once) = keys.once.as_ref().filter(|_| !is_derived) {
+            let why = "`once` is for the generated setter of an `Option<Setting<T>>`: remove it, and call `Meta::set_once` in a setter of your own";
+            mistakes.add(once, why);
+        }
         let setter = keys.each.unwrap_or_else(|| field.clone());
         if let Some((_, why)) = RESERVED.iter().find(|(name, _)| setter == name) {
             let why = format!("an option cannot be called `{setter}`: {why}");
@@ -128,6 +134,7 @@ impl ComponentOption {
             cost: keys.cost??,
             needs: keys.needs.flatten(),
             entrusted: keys.entrusted.is_some(),
+            once: keys.once.map(|help| help.value()),
             call: keys.call.map(|call| call.value()),
             values: keys.values.unwrap_or_default(),
             doc_attributes: named(&syntax.attrs, "doc").cloned().collect(),

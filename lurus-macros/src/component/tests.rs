@@ -39,7 +39,7 @@ fn every_mistake_is_told_at_once() {
             "`Web` is not a kind: a lower-case letter, then lower-case letters, digits and `-`, as in `redis-cluster`",
             "`Web` has no doc comment: say in one paragraph what it is, with `///`",
             "`never` is not a cost: write `nothing`, `reload`, `restart`, `recreate`, `procedure` or `data-danger`",
-            "`retries` is not a key of `#[option]`: write `default`, `default_value`, `cost`, `needs`, `entrusted`, `each`, `required`, `plain`, `manual`, `call` or `values`",
+            "`retries` is not a key of `#[option]`: write `default`, `default_value`, `cost`, `needs`, `entrusted`, `each`, `required`, `plain`, `manual`, `once`, `call` or `values`",
             "`port` has no doc comment: describe it for the manual with `///`",
             "an option is `Option<Setting<T>>`, `Vec<Setting<T>>` with `each`, or `Setting<T>` with `required`",
             "`Web` has no field `meta: Meta`, which holds its name, its placement and rejected values",

@@ -215,7 +215,12 @@ impl ComponentOption {
         let (field, setter, ty) = (&self.field, &self.setter, &self.ty);
         let doc_attributes = &self.doc_attributes;
         let setting = quote!(::lurus_spec::__private::model::Setting::new(value, origin));
+        let option = self.name();
         let (store, often) = match &self.arity {
+            Arity::Optional { default } if let Some(help) = &self.once => (
+                quote!(self.meta.set_once(#option, &mut self.#field, #setting, #help);),
+                format!("Default: {}. A second value is an error.", default.as_str()),
+            ),
             Arity::Optional { default } => (
                 quote!(self.#field = ::core::option::Option::Some(#setting);),
                 format!(
@@ -230,18 +235,15 @@ impl ComponentOption {
             Arity::Required => return None,
         };
         let (argument, body) = match self.argument {
-            SetterArgument::Input => {
-                let option = self.name();
-                (
-                    quote!(impl ::core::convert::Into<::lurus_spec::__private::literal::Input<#ty>>),
-                    quote! {
-                        let value = ::core::convert::Into::into(value);
-                        if let ::core::option::Option::Some(value) = self.meta.take(#option, value, &origin) {
-                            #store
-                        }
-                    },
-                )
-            }
+            SetterArgument::Input => (
+                quote!(impl ::core::convert::Into<::lurus_spec::__private::literal::Input<#ty>>),
+                quote! {
+                    let value = ::core::convert::Into::into(value);
+                    if let ::core::option::Option::Some(value) = self.meta.take(#option, value, &origin) {
+                        #store
+                    }
+                },
+            ),
             SetterArgument::Plain => (quote!(#ty), store),
             SetterArgument::Manual => return None,
         };

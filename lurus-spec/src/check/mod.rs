@@ -114,6 +114,7 @@ pub(crate) use requirements::check_requirements;
 pub const RULES: &[Rule] = &[
     names::NAMES,
     names::REFUSED,
+    names::TWICE,
     network::ADDRESSES,
     network::ADDRESS_ONCE,
     network::OVERLAP,

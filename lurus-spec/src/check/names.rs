@@ -1,4 +1,4 @@
-//! Checks that names are unique and valid, and that setters accept the texts that they were given.
+//! Checks that names are unique and valid, and that setters accept what they were given.
 
 use std::collections::BTreeSet;
 
@@ -58,6 +58,18 @@ the type expects.
 Literals are checked at compile time, with the place underlined: `.memory(size!("2GiB"))`."#,
     source: "the grammar of each type, in its documentation",
     check: Check::Described(refused),
+};
+
+pub(super) const TWICE: Rule = Rule {
+    code: "L0118",
+    ensures: "Ensure a second call of a setter drops no work, destination or login.",
+    explain: r#"A service has one migration, and backups have one off-site copy. A second `.migrate(…)` or `.offsite(…)` reads as if both
+counted, so it is an error. The same holds for schedules, logins, and the component that another one serves or reports to.
+If a shared function makes the first call, pass it the value as a parameter.
+
+Plain values, such as sizes, times, ports, hosts, the command and the checks, can be overridden: the last call wins."#,
+    source: "the options of each component, in its reference",
+    check: Check::Described(twice),
 };
 
 fn names(view: &View<'_>, report: &mut Report) {
@@ -204,10 +216,29 @@ fn begins_with_digit(name: &Name) -> bool {
     name.as_str().starts_with(|c: char| c.is_ascii_digit())
 }
 
-fn refused(view: &View<'_>, report: &mut Report) {
+fn all_refused<'v>(view: &'v View<'_>) -> impl Iterator<Item = &'v Refused> {
     let components = view.declared.iter();
     let of_components = components.flat_map(|(component, _)| component.refused());
-    for refused in view.cluster.refused.iter().chain(of_components) {
+    view.cluster.refused.iter().chain(of_components)
+}
+
+fn twice(view: &View<'_>, report: &mut Report) {
+    for second in all_refused(view) {
+        report.extend(second.replaces.as_ref().map(|first| {
+            TWICE
+                .error(format!(
+                    "`.{}(…)` is set twice, and only one value can count",
+                    second.option
+                ))
+                .primary(second.origin.clone(), "replaces the other one")
+                .secondary(first.clone(), "would have no effect")
+                .help(second.why.clone())
+        }));
+    }
+}
+
+fn refused(view: &View<'_>, report: &mut Report) {
+    for refused in all_refused(view).filter(|refused| refused.replaces.is_none()) {
         let (option, text) = (refused.option, refused.text.escape_debug());
         let (what, why) = match may_be_secret(refused) {
             true => ("this text".to_owned(), without_text(refused)),

@@ -9,7 +9,7 @@ use crate::literal::{Cidr, Duration, Input, Name, Registry, SecretName, Size};
 use crate::model::{
     Accepted, ComponentRef, Described, Encryption, HostRef, Identity, ImageRef, Inventory, Key,
     Loss, LossReason, Meta, NetworkRef, Omitted, Prefix, Recovery, Refused, RegistryLogin,
-    RegistryUser, Setting, accept_meant,
+    RegistryUser, Setting, accept_meant, set_once,
 };
 use crate::plan::{Platform, PlatformService};
 use crate::report::Origin;
@@ -165,7 +165,14 @@ impl Cluster {
     #[track_caller]
     pub fn formerly(mut self, name: impl Into<Input<Name>>) -> Self {
         if let Some(name) = self.checked("formerly", name) {
-            self.formerly = Some(name);
+            let help = "keep only the first name that the cluster had";
+            set_once(
+                &mut self.refused,
+                "formerly",
+                &mut self.formerly,
+                name,
+                help,
+            );
         }
         self
     }
@@ -447,6 +454,13 @@ impl Cluster {
         if let Some(target) = self.checked("monitors", target)
             && let Some(collectors) = self.checked("monitors", collectors)
         {
+            let mut earlier = self.monitors.iter();
+            let first =
+                earlier.find(|(on, from)| on.value == target.value && *from != collectors.value);
+            self.refused.extend(first.map(|(first, _)| {
+                let places = [&first.origin, &target.origin];
+                Refused::second("monitors", places, "name one namespace for each target")
+            }));
             self.monitors.push((target, collectors.value));
         }
         self
@@ -477,6 +491,7 @@ impl Cluster {
                 text: missing.name().to_owned(),
                 why: "no image has this name; add it to `spec/images.toml`".to_owned(),
                 origin: Origin::caller(),
+                replaces: None,
             });
         }
         self
@@ -499,6 +514,7 @@ impl Cluster {
                 text: small.value.to_string(),
                 why: "the journal also has the host's own logs; write at least `64MiB`, or `0B` for no journal".to_owned(),
                 origin: Origin::caller(),
+                replaces: None,
             });
         }
         self.journal = size;
@@ -605,6 +621,12 @@ impl Cluster {
                 user: user.value,
                 password: password.value,
             };
+            let mut earlier = self.logins.iter();
+            let first = earlier.find(|one| one.value.registry == login.registry);
+            self.refused.extend(first.map(|first| {
+                let help = "use one login that can pull all images of this registry";
+                Refused::second("registry_login", [&first.origin, &password.origin], help)
+            }));
             self.logins.push(Setting::new(login, password.origin));
         }
         self
@@ -619,6 +641,7 @@ impl Cluster {
                 text: key.to_string(),
                 why,
                 origin: Origin::caller(),
+                replaces: None,
             });
         }
         let Some(name) = self.checked("key", name) else {
@@ -679,6 +702,7 @@ impl Cluster {
                 text: code.to_owned(),
                 why: why.to_owned(),
                 origin: Origin::caller(),
+                replaces: None,
             });
         }
         self

@@ -240,6 +240,7 @@ impl Value {
                 "the value has to refer to one endpoint; write it as in `api.http().{option}()`"
             ),
             origin: Origin::caller(),
+            replaces: None,
         };
         let value = Self {
             optional: self.optional,

@@ -46,7 +46,7 @@ pub use setting::{
     ChangeCost, ChangeCosts, ComponentRef, Described, Manual, Meta, OptionDoc, Refused, Setting,
     SettingRecord, Settings, TextSetter,
 };
-pub(crate) use setting::{accept, accept_meant};
+pub(crate) use setting::{accept, accept_meant, set_once};
 pub use target_feature::Omitted;
 pub(crate) use target_feature::lacking;
 pub use upgrade::{Upgrade, VersionStep};

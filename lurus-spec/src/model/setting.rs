@@ -34,7 +34,7 @@ impl<T> Setting<T> {
     }
 }
 
-/// A text that a setter rejected because its type does not accept it. A check reports it.
+/// A text that a setter rejected because its type does not accept it, or a second value where only one can count. A check reports it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Refused {
     /// The name of the option, as authors write it.
@@ -45,6 +45,35 @@ pub struct Refused {
     pub why: String,
     /// Where it was written.
     pub origin: Origin,
+    /// For a second value, the place of the one before it.
+    pub replaces: Option<Origin>,
+}
+
+impl Refused {
+    /// A second value of an option. `help` says how to have both, or to choose one.
+    pub(crate) fn second(option: &'static str, [first, second]: [&Origin; 2], help: &str) -> Self {
+        Self {
+            option,
+            text: String::new(),
+            why: help.to_owned(),
+            origin: second.clone(),
+            replaces: Some(first.clone()),
+        }
+    }
+}
+
+/// Sets an option that names work, a destination or a login. Its author may expect a second one to count too, so that is refused.
+pub(crate) fn set_once<T: PartialEq>(
+    refused: &mut Vec<Refused>,
+    option: &'static str,
+    slot: &mut Option<Setting<T>>,
+    new: Setting<T>,
+    help: &str,
+) {
+    if let Some(first) = slot.as_ref().filter(|first| first.value != new.value) {
+        refused.push(Refused::second(option, [&first.origin, &new.origin], help));
+    }
+    *slot = Some(new);
 }
 
 /// Returns a valid value, or records why the text was rejected.
@@ -62,6 +91,7 @@ pub(crate) fn accept<T>(
                 text: refusal.text,
                 why: refusal.why,
                 origin,
+                replaces: None,
             });
             None
         }
@@ -150,6 +180,17 @@ impl Meta {
         origin: &Origin,
     ) -> Option<T> {
         accept_meant(&mut self.refused, option, given, origin.clone())
+    }
+
+    /// Sets an option of which only one value can count, and refuses a second one. `help` says what to write instead.
+    pub fn set_once<T: PartialEq>(
+        &mut self,
+        option: &'static str,
+        slot: &mut Option<Setting<T>>,
+        new: Setting<T>,
+        help: &str,
+    ) {
+        set_once(&mut self.refused, option, slot, new, help);
     }
 
     /// Adds a suffix to the component's name: `redis` and `form` give `redis-form`.

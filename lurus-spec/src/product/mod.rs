@@ -37,9 +37,9 @@ use crate::literal::Duration;
 use crate::model::{Described, Manual, ValueDoc};
 use crate::plan::Workload;
 
-/// For the recovery test, which starts an object store of its own: a bucket that `local` uses too.
-pub fn test_bucket(bucket: backups::Bucket) -> backups::Bucket {
-    bucket.disposable()
+/// For the recovery test, which starts an object store of its own: the backups in its bucket, which `local` uses too.
+pub fn in_test_bucket(backups: backups::Backups, bucket: backups::Bucket) -> backups::Backups {
+    backups.without_bucket().s3(bucket.disposable())
 }
 
 /// A built-in kind of component, as the manual and `explain` show it.

@@ -23,19 +23,23 @@ pub(super) fn cluster() -> Cluster {
         shop = crate::one_host::fitted(shop);
     }
     shop.secret("mail-token");
+    let round: u8 = variable("ROUND").unwrap_or(0);
+    let broken = variable::<String>("BROKEN").unwrap_or_default();
+    let setup = match round > 0 && broken == "setup" {
+        true => "echo no owner; exit 3",
+        false => SETUP,
+    };
     edit(&mut shop, |web: Service| {
         web.env("MAIL_TOKEN", secret!("mail-token"))
             .file("/www/admin1", "open\n")
             .file("/www/admin2", "open\n")
-            .setup(["sh", "-c", SETUP])
+            .setup(["sh", "-c", setup])
     });
     // The scheduled service has one host. Dropping the claim in a later round would change Patroni's timers too.
     shop.survives.clear();
-    let round: u8 = variable("ROUND").unwrap_or(0);
     if round == 0 {
         return shop;
     }
-    let broken = variable::<String>("BROKEN").unwrap_or_default();
     let web = Service::new("web", ImageRef::new("web")).reference();
     edit(&mut shop, |_: Nginx| {
         let site = VirtualHost::new(DOMAIN).route("/", web.http());
@@ -59,7 +63,7 @@ pub(super) fn cluster() -> Cluster {
         match broken.as_str() {
             "migration" => web.migrate(["sh", "-c", "echo no such table; exit 3"]),
             "release" => web.entrypoint(["false"]),
-            "setup" => web.setup(["sh", "-c", "echo no owner; exit 3"]),
+            "setup" => web,
             _ => web.migrate(["sh", "-c", "echo migrated to $RELEASE"]),
         }
     });

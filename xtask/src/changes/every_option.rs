@@ -7,6 +7,7 @@ mod case;
 mod components;
 mod inventory;
 mod statements;
+mod twice;
 mod values;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -110,27 +111,33 @@ impl Edit<'_> {
     }
 }
 
-#[test]
-fn every_setter_and_key_has_a_case() {
-    let mut wanted = BTreeSet::from_iter(inventory::keys());
+/// Each call of the reference, as `Stream::subject`, and whether it is a setter and not a constructor.
+fn calls() -> BTreeMap<String, bool> {
+    let mut calls = BTreeMap::new();
     let mut types = vec![Cluster::MANUAL, Key::MANUAL, Loss::MANUAL, Recovery::MANUAL];
     for manual in BUILT_IN.iter().map(|built_in| built_in.manual) {
-        wanted.extend(
-            manual
-                .all_options()
-                .map(|option| format!("{}::{}", manual.ty, option.name)),
-        );
+        for option in manual.all_options() {
+            let is_setter = option.default.is_some() || option.name == "on";
+            calls.insert(format!("{}::{}", manual.ty, option.name), is_setter);
+        }
         types.extend(manual.values());
     }
     for ty in types {
-        let names = ty
-            .calls
-            .iter()
-            .filter_map(|doc| doc.call.split_once('(')?.0.rsplit([':', '.']).next());
-        // The others are variants of an enum.
-        let setters = names.filter(|name| name.starts_with(char::is_lowercase));
-        wanted.extend(setters.map(|setter| format!("{}::{setter}", ty.name)));
+        for (head, _) in ty.calls.iter().filter_map(|doc| doc.call.split_once('(')) {
+            let name = head.rsplit([':', '.']).next().unwrap();
+            // The others are variants of an enum.
+            if name.starts_with(char::is_lowercase) {
+                calls.insert(format!("{}::{name}", ty.name), !head.contains("::"));
+            }
+        }
     }
+    calls
+}
+
+#[test]
+fn every_setter_and_key_has_a_case() {
+    let mut wanted = BTreeSet::from_iter(inventory::keys());
+    wanted.extend(calls().into_keys());
     for case in cases() {
         wanted.remove(&case.name);
     }

@@ -99,13 +99,10 @@ fn secrets(plan: &Plan, report: &mut Report) {
         if let Some(login) = logins.find(|login| login.password == secret.name) {
             let images = plan.workloads.iter().map(|own| own.image.location().0);
             let registries: BTreeSet<&str> = images.collect();
-            let alike = plan.logins.iter();
-            let alike = alike.filter(|other| other.registry == login.registry);
             let help = match registries.contains(login.registry.as_str()) {
-                true if alike.count() == 1 => String::from(
+                true => String::from(
                     "remove it until a pulled image comes from there: the hosts build those that have its name now",
                 ),
-                true => "remove it: only the first login to a registry is used".to_owned(),
                 false => format!(
                     "remove it, or write a registry that images come from: {}",
                     crate::words::listed(&registries)

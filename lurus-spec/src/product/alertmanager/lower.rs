@@ -270,7 +270,7 @@ fn told(alertmanager: &Alertmanager, receiver: &Receiver, lowering: &Lowering<'_
             port,
             user,
         } => {
-            let login = user.as_deref();
+            let login = user.as_ref().map(|set| set.value.as_str());
             (
                 "email_configs",
                 map([

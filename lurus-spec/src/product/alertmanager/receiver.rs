@@ -6,7 +6,7 @@ use crate::component::observe::Severity;
 use crate::component::{EndpointRef, FreeText, TextPlace, Whereabouts};
 use crate::literal::{DomainName, Input, Literal, LiteralError, Name, Port, Url, literal};
 use crate::model::leaves::{Leaves, Nested};
-use crate::model::{Refused, accept_meant};
+use crate::model::{Refused, Setting, accept_meant, set_once};
 use crate::plan::checked;
 use crate::product::alertmanager::Alertmanager;
 use crate::product::alertmanager::chat::{Chat, CompanyId};
@@ -118,7 +118,7 @@ pub(super) enum Channel {
         sender: Address,
         server: DomainName,
         port: Port,
-        user: Option<String>,
+        user: Option<Setting<String>>,
     },
 }
 
@@ -167,6 +167,7 @@ impl Receiver {
                 why: "no Telegram chat has this ID, and Alertmanager does not start with it; write one such as `-1001234567890`"
                     .to_owned(),
                 origin,
+                replaces: None,
             });
         }
         receiver
@@ -292,17 +293,31 @@ impl Receiver {
         }
     }
 
-    /// Appends a secret token to the URL of a webhook or a heartbeat, unchanged. Has no effect on other receivers.
+    /// Appends a secret token to the URL of a webhook or a heartbeat, unchanged.
+    #[track_caller]
     #[must_use]
     pub fn token(mut self) -> Self {
-        if let Channel::Webhook { token, .. } = &mut self.channel {
-            *token = true;
-        }
+        let Channel::Webhook { token, .. } = &mut self.channel else {
+            return self.without("token", "only a webhook or a heartbeat has a token");
+        };
+        *token = true;
+        self
+    }
+
+    /// Refuses an option that this kind of receiver lacks.
+    #[track_caller]
+    fn without(mut self, option: &'static str, why: &str) -> Self {
+        self.refused.push(Refused {
+            option,
+            text: self.name.to_string(),
+            why: format!("{why}; remove `.{option}`"),
+            origin: Origin::caller(),
+            replaces: None,
+        });
         self
     }
 
     /// Logs in to the mail server as this user: an email address, or a word such as `apikey`. The password is a secret.
-    /// Has no effect on other receivers.
     #[track_caller]
     #[must_use]
     pub fn login(mut self, user: impl Into<Input<Address>>) -> Self {
@@ -312,9 +327,11 @@ impl Receiver {
             Input::Refused(refusal) => refusal.text,
         });
         let name = taken(&mut self.refused, given, &Origin::caller(), "unnamed");
-        if let Channel::Mail { user, .. } = &mut self.channel {
-            *user = Some(name.as_str().to_owned());
-        }
+        let Channel::Mail { user, .. } = &mut self.channel else {
+            return self.without("login", "only an email receiver logs in");
+        };
+        let new = Setting::new(name.as_str().to_owned(), Origin::caller());
+        set_once(&mut self.refused, "login", user, new, "remove one");
         self
     }
 
@@ -355,7 +372,7 @@ impl Receiver {
                 ),
             ),
             Channel::Mail {
-                user: Some(user),
+                user: Some(Setting { value: user, .. }),
                 server,
                 ..
             } => (
@@ -475,7 +492,7 @@ impl Nested for Receiver {
                 leaves.value("sender", sender);
                 leaves.value("server", server);
                 leaves.value("port", port);
-                leaves.optional("login", user);
+                leaves.setting("login", user);
             }
         }
         leaves.value("from", from);

@@ -54,7 +54,7 @@ pub(super) enum Provider {
 }
 
 /// A bucket of an S3-compatible object store outside the cluster.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Bucket {
     /// `None` if the text was refused.
     store: Option<StoreUrl>,
@@ -82,6 +82,7 @@ impl Bucket {
                 text: store.to_string(),
                 why: format!("leave the bucket out of the address: `{alone}`"),
                 origin,
+                replaces: None,
             });
         }
         Self {
@@ -118,6 +119,7 @@ impl Bucket {
                 text: store.to_string(),
                 why,
                 origin: Origin::caller(),
+                replaces: None,
             });
         }
         self

@@ -110,7 +110,8 @@ pub struct Backups {
     #[option(
         default_value = "every 6h",
         cost = "procedure",
-        call = r#".schedule("every 6h")"#
+        call = r#".schedule("every 6h")"#,
+        once = "write one `cron` schedule with all the times, such as `0 3,15 * * *`"
     )]
     schedule: Option<Setting<Schedule>>,
     /// The interval between full backups of PostgreSQL.
@@ -151,7 +152,8 @@ pub struct Backups {
         cost = "data-danger",
         plain,
         call = r#".s3(Bucket::new("https://s3.example.com", "lurus-backups"))"#,
-        values(Bucket)
+        values(Bucket),
+        once = "remove one; `.offsite(…)` keeps a copy in a second bucket"
     )]
     s3: Option<Setting<Bucket>>,
     /// Also copies the backups and the WAL to this versioned bucket, in which the hosts' key cannot delete old versions. Its policy
@@ -231,6 +233,11 @@ struct Store<'a> {
 }
 
 impl Backups {
+    /// Makes room for another `.s3(…)`.
+    pub(super) fn without_bucket(self) -> Self {
+        Self { s3: None, ..self }
+    }
+
     /// Backs up this component. Each call adds one.
     #[track_caller]
     #[must_use = "a setter returns the component that it changed"]
@@ -244,7 +251,10 @@ impl Backups {
     #[track_caller]
     #[must_use = "a setter returns the component that it changed"]
     pub fn offsite(mut self, bucket: Bucket) -> Self {
-        self.offsite = Some(Setting::new(bucket.given_to("offsite"), Origin::caller()));
+        let new = Setting::new(bucket.given_to("offsite"), Origin::caller());
+        let help =
+            "remove one, and let the provider replicate the bucket if you need a further copy";
+        self.meta.set_once("offsite", &mut self.offsite, new, help);
         self
     }
 
@@ -252,10 +262,10 @@ impl Backups {
     #[track_caller]
     #[must_use = "a setter returns the component that it changed"]
     pub fn formerly_s3(mut self, bucket: Bucket) -> Self {
-        self.formerly_s3 = Some(Setting::new(
-            bucket.given_to("formerly_s3"),
-            Origin::caller(),
-        ));
+        let new = Setting::new(bucket.given_to("formerly_s3"), Origin::caller());
+        let help = "name only the bucket that has the backups now";
+        self.meta
+            .set_once("formerly_s3", &mut self.formerly_s3, new, help);
         self
     }
 

@@ -102,7 +102,10 @@ impl Grafana {
     #[track_caller]
     #[must_use]
     pub fn datasource(mut self, prometheus: &PrometheusRef) -> Self {
-        self.datasource = Some(Setting::new(prometheus.clone(), Origin::caller()));
+        let new = Setting::new(prometheus.clone(), Origin::caller());
+        let help = "name one Prometheus; with `.federating(…)`, it has the series of another";
+        self.meta
+            .set_once("datasource", &mut self.datasource, new, help);
         self
     }
 

@@ -106,7 +106,8 @@ pub struct Nginx {
         default = "the public CAs",
         cost = "restart",
         entrusted,
-        call = r#".acme_root("-----BEGIN CERTIFICATE-----…")"#
+        call = r#".acme_root("-----BEGIN CERTIFICATE-----…")"#,
+        once = "pass the certificates in one text"
     )]
     acme_root: Option<Setting<RootCertificate>>,
     /// Port on which the ACME clients answer the challenges that the instances pass on.

@@ -147,7 +147,10 @@ impl PgBouncer {
     #[track_caller]
     #[must_use]
     pub fn postgres(mut self, postgres: &impl Postgres) -> Self {
-        self.postgres = Some(Setting::new(postgres.postgres(), Origin::caller()));
+        let new = Setting::new(postgres.postgres(), Origin::caller());
+        let help = "add a second `PgBouncer`, with other ports";
+        self.meta
+            .set_once("postgres", &mut self.postgres, new, help);
         self
     }
 

@@ -68,7 +68,7 @@ and a password of its own:
         .role("app")
         .user(SqlUser::new("reporting").reads("orders"))
 
-A second `.role(…)` replaces the first, so applications would suddenly log in under another name. If a user or
+A second `.role(…)` would replace the first, and applications would suddenly log in under another name. If a user or
 database is described twice, it is unclear which description applies.
 
 To configure the application role, for example its connection limit, describe a user of the same name. It cannot be a
@@ -222,9 +222,11 @@ fn once(view: &View<'_>, report: &mut Report) {
             ..
         } = &server.contents;
         let component = &meta.name.value;
-        if let [first, .., last] = server.roles {
+        if let Some(last) = server.roles.last()
+            && let Some(first) = server.roles.iter().find(|one| one.value != last.value)
+        {
             report.push(
-                ONCE.warning(format!(
+                ONCE.error(format!(
                     "applications log in to `{component}` as `{}`, and not as `{}`",
                     last.value, first.value
                 ))

@@ -127,7 +127,10 @@ impl Prometheus {
     #[track_caller]
     #[must_use]
     pub fn alertmanager(mut self, alertmanager: &AlertmanagerRef) -> Self {
-        self.alertmanager = Some(Setting::new(alertmanager.clone(), Origin::caller()));
+        let new = Setting::new(alertmanager.clone(), Origin::caller());
+        let help = "name one `Alertmanager`, and give it all hosts and receivers";
+        self.meta
+            .set_once("alertmanager", &mut self.alertmanager, new, help);
         self
     }
 
@@ -135,7 +138,10 @@ impl Prometheus {
     #[track_caller]
     #[must_use]
     pub fn federating(mut self, prometheus: &PrometheusRef) -> Self {
-        self.federating = Some(Setting::new(prometheus.clone(), Origin::caller()));
+        let new = Setting::new(prometheus.clone(), Origin::caller());
+        let help = "remove one";
+        self.meta
+            .set_once("federating", &mut self.federating, new, help);
         self
     }
 

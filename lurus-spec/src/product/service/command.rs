@@ -33,6 +33,8 @@ impl<T, I: IntoIterator<Item = T>> Arguments<T> for I {
     }
 }
 
+const BOTH: &str = r#"run both in one command, as in `["sh", "-c", "FIRST && exec SECOND"]`"#;
+
 impl Service {
     /// Runs this command instead of the image's own. To mix text and values, write `args!["serve", "--port", Own::port("http")]`.
     ///
@@ -51,7 +53,9 @@ impl Service {
     #[must_use = "a setter returns the component that it changed"]
     pub fn setup<T: IntoValue>(mut self, words: impl Arguments<T>) -> Self {
         let why = "a command has at least one word; write it, or leave `.setup` out";
-        self.setup = self.words("setup", words, |words| words.is_empty().then_some(why));
+        if let Some(new) = self.words("setup", words, |words| words.is_empty().then_some(why)) {
+            self.meta.set_once("setup", &mut self.setup, new, BOTH);
+        }
         self
     }
 
@@ -62,7 +66,9 @@ impl Service {
     #[must_use = "a setter returns the component that it changed"]
     pub fn migrate<T: IntoValue>(mut self, words: impl Arguments<T>) -> Self {
         let why = "a command has at least one word; write it, or leave `.migrate` out";
-        self.migrate = self.words("migrate", words, |words| words.is_empty().then_some(why));
+        if let Some(new) = self.words("migrate", words, |words| words.is_empty().then_some(why)) {
+            self.meta.set_once("migrate", &mut self.migrate, new, BOTH);
+        }
         self
     }
 

@@ -110,7 +110,7 @@ mod tests {
             cluster.add(web);
             container(&cluster, "node-1", "web-1")
         };
-        assert_ne!(instance(web()), instance(web().migrate(["other"])));
+        assert_ne!(instance(web()), instance(service("web").migrate(["other"])));
         assert_eq!(instance(web()), instance(web().migrate_timeout("1h")));
     }
 

@@ -139,7 +139,8 @@ pub struct Service {
     #[option(
         default = "it runs until it is stopped",
         cost = "procedure",
-        call = r#".schedule("03:00")"#
+        call = r#".schedule("03:00")"#,
+        once = "write one `cron` schedule with all the times, such as `0 3,15 * * *`; or add a second service"
     )]
     schedule: Option<Setting<Schedule>>,
     /// The command of each instance, as a list of arguments. It is not run by a shell. This and all other commands take
@@ -611,6 +612,7 @@ impl Service {
                 text: variable,
                 why,
                 origin,
+                replaces: None,
             });
         } else if let Some(name) = self.meta.take("env", name, &origin)
             && !(self.override_env_file(&name) && value.is_default)
@@ -666,7 +668,9 @@ impl Service {
         let origin = Origin::caller();
         let given = Input::<probe::MetricsPath>::from(path);
         if self.meta.accept("metrics", given, &origin).is_some() {
-            self.metrics = Some(Setting::new(MetricsEndpoint { port, path }, origin));
+            let new = Setting::new(MetricsEndpoint { port, path }, origin);
+            let help = "serve all metrics at one path";
+            self.meta.set_once("metrics", &mut self.metrics, new, help);
         }
         self
     }
@@ -682,7 +686,9 @@ impl Service {
         let origin = Origin::caller();
         let series = Series::read(exporter, lines);
         if let Some(series) = self.meta.accept("series", series, &origin) {
-            self.series = Some(Setting::new(series, origin));
+            let new = Setting::new(series, origin);
+            let help = "list all series in one call";
+            self.meta.set_once("series", &mut self.series, new, help);
         }
         self
     }

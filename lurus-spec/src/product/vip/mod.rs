@@ -103,7 +103,10 @@ impl Vip {
     #[track_caller]
     #[must_use]
     pub fn leads_to(mut self, edge: &NginxRef) -> Self {
-        self.leads_to = Some(Setting::new(edge.clone(), Origin::caller()));
+        let new = Setting::new(edge.clone(), Origin::caller());
+        let help = "add a second `Vip`, with another address";
+        self.meta
+            .set_once("leads_to", &mut self.leads_to, new, help);
         self
     }
 

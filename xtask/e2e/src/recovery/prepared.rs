@@ -20,10 +20,10 @@ use lurus_spec::model::Recovery;
 use lurus_spec::plan::{Act, Instruction, Kind, Member, Plan, Platform as _, Procedure};
 use lurus_spec::product::backups::{Backups, Bucket};
 use lurus_spec::product::etcd::Etcd;
+use lurus_spec::product::in_test_bucket;
 use lurus_spec::product::nats::Nats;
 use lurus_spec::product::postgres::{Patroni, Streaming};
 use lurus_spec::product::redis::RedisCluster;
-use lurus_spec::product::test_bucket;
 use lurus_spec::targets::Target as _;
 use lurus_spec::targets::compose::{ComposeService, is_compose_file};
 use lurus_spec::targets::local::Local;
@@ -161,7 +161,7 @@ fn in_bucket(mut cluster: Cluster) -> Cluster {
     for component in &mut cluster.components {
         let component: &mut dyn Any = component.as_mut();
         if let Some(backups) = component.downcast_mut::<Backups>() {
-            *backups = backups.clone().s3(test_bucket(Bucket::new(STORE, BUCKET)));
+            *backups = in_test_bucket(backups.clone(), Bucket::new(STORE, BUCKET));
         }
     }
     cluster

@@ -10,12 +10,14 @@ use crate::component::{
 };
 use crate::literal::{DomainName, Duration, Input, LiteralError, literal};
 use crate::model::leaves::{Leaves, Nested};
-use crate::model::{CertificateName, Refused, Setting, accept, accept_meant};
+use crate::model::{CertificateName, Refused, Setting, accept, accept_meant, set_once};
 use crate::plan::{self, checked};
 use crate::product::common::http::literals::{
     HeaderName, HeaderValue, LoginName, NginxDirective, Page,
 };
 use crate::report::Origin;
+
+const ONE_LOGIN: &str = "share one login; a `Route` can have a login of its own";
 
 literal! {
     /// The beginning of the paths that a route matches: `/`, or segments of letters, digits and `.`, `_`, `~`, `-`, `@` after
@@ -200,7 +202,16 @@ impl VirtualHost {
     pub fn basic_auth(mut self, user: impl Into<Input<LoginName>>) -> Self {
         let origin = Origin::caller();
         let user = accept_meant(&mut self.refused, "basic_auth", user.into(), origin.clone());
-        self.login = user.map(|user| Setting::new(user, origin));
+        if let Some(user) = user {
+            let new = Setting::new(user, origin);
+            set_once(
+                &mut self.refused,
+                "basic_auth",
+                &mut self.login,
+                new,
+                ONE_LOGIN,
+            );
+        }
         self
     }
 
@@ -349,7 +360,16 @@ impl Route {
     pub fn basic_auth(mut self, user: impl Into<Input<LoginName>>) -> Self {
         let origin = Origin::caller();
         let user = accept_meant(&mut self.refused, "basic_auth", user.into(), origin.clone());
-        self.login = user.map(|user| Setting::new(user, origin));
+        if let Some(user) = user {
+            let new = Setting::new(user, origin);
+            set_once(
+                &mut self.refused,
+                "basic_auth",
+                &mut self.login,
+                new,
+                ONE_LOGIN,
+            );
+        }
         self
     }
 

@@ -8,7 +8,7 @@ use std::str::FromStr;
 use crate::component::Detailed;
 use crate::literal::{Input, Literal, LiteralError, literal};
 use crate::model::leaves::{Leaves, Nested};
-use crate::model::{ChangeCost, OptionCost, Refused, Setting, accept, accept_meant};
+use crate::model::{ChangeCost, OptionCost, Refused, Setting, accept, accept_meant, set_once};
 use crate::plan::checked;
 use crate::product::postgres::common::{Locale, SourceCa, SourceUrl, SqlName};
 use crate::report::Origin;
@@ -250,7 +250,11 @@ impl SqlDatabase {
     pub fn source(mut self, url: impl Into<Input<SourceUrl>>) -> Self {
         let origin = Origin::caller();
         let url = accept(&mut self.refused, "source", url.into(), origin.clone());
-        self.source = url.map(|url| Setting::new(url, origin));
+        if let Some(url) = url {
+            let help = "describe a database for each source";
+            let new = Setting::new(url, origin);
+            set_once(&mut self.refused, "source", &mut self.source, new, help);
+        }
         self
     }
 
@@ -261,7 +265,17 @@ impl SqlDatabase {
     pub fn source_ca(mut self, pem: impl Into<Input<SourceCa>>) -> Self {
         let origin = Origin::caller();
         let pem = accept(&mut self.refused, "source_ca", pem.into(), origin.clone());
-        self.source_ca = pem.map(|pem| Setting::new(pem, origin));
+        if let Some(pem) = pem {
+            let help = "pass the certificates in one text";
+            let new = Setting::new(pem, origin);
+            set_once(
+                &mut self.refused,
+                "source_ca",
+                &mut self.source_ca,
+                new,
+                help,
+            );
+        }
         self
     }
 }

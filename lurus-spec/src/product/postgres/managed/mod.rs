@@ -37,7 +37,11 @@ pub struct ManagedPostgres {
     #[option(default = "none", cost = "recreate")]
     host: Option<Setting<DomainName>>,
     /// The host name for reads that may return slightly stale data.
-    #[option(default = "the host name for writes", cost = "recreate")]
+    #[option(
+        default = "the host name for writes",
+        cost = "recreate",
+        once = "name one host, such as the reader endpoint of your provider"
+    )]
     read_host: Option<Setting<DomainName>>,
     /// The port, for writes and for reads.
     #[option(default_value = "5432", cost = "recreate")]
@@ -46,7 +50,11 @@ pub struct ManagedPostgres {
     #[option(each = "database", default = "none", cost = "reload")]
     databases: Vec<Setting<SqlName>>,
     /// The role that applications log in with.
-    #[option(default_value = "app", cost = "procedure")]
+    #[option(
+        default_value = "app",
+        cost = "procedure",
+        once = "write `.user(…)` for another login"
+    )]
     role: Option<Setting<SqlName>>,
     /// Another role that exists at the service, with a password of its own.
     #[option(each = "user", default = "none", cost = "reload")]

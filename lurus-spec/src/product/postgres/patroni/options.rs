@@ -58,7 +58,9 @@ macro_rules! with_elections {
             #[track_caller]
             #[must_use]
             pub fn etcd(mut self, etcd: &EtcdRef) -> Self {
-                self.etcd = Some(Setting::new(etcd.clone(), Origin::caller()));
+                let new = Setting::new(etcd.clone(), Origin::caller());
+let help = "remove one";
+self.meta.set_once("etcd", &mut self.etcd, new, help);
                 self
             }
         }

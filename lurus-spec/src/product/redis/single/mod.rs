@@ -132,6 +132,7 @@ impl RedisRef {
                 DATABASES - 1
             ),
             origin,
+            replaces: None,
         });
         Value::new([server, Part::Text(format!("/{database}"))]).refusing(refused)
     }
