@@ -45,9 +45,10 @@ gives 11 'TABLE report'
 PGUSER=app gives 100 "SELECT count(*) FROM ${table%?}_restored\""
 sh "$PWD/post_bootstrap.sh"
 PGUSER=monitor gives 0 "SELECT count(*) FROM ${table%?}_restored\""
-says 1 'foreign key items_of_fkey' restore swap-table '' "$name"
+for verb in check-swap-table swap-table; do says 1 'foreign key items_of_fkey' restore $verb '' "$name"; done
+says 1 'foreign key items_of_fkey' restore table '' "$name" "$good" swap
 sql 'DELETE FROM items WHERE of = 101' "DELETE FROM $table WHERE id = 9" 'DELETE FROM customers WHERE id = 10'
-says 1 'missing rows of public.customers' restore swap-table '' "$name"
+for verb in check-swap-table swap-table; do says 1 'missing rows of public.customers' restore $verb '' "$name"; done
 sql 'INSERT INTO customers VALUES (10)' "ALTER TABLE $table ADD later int"
 says 1 'differ in these columns: later integer' restore swap-table '' "$name"
 sql "ALTER TABLE $table DROP later"

@@ -106,7 +106,13 @@ impl Parts<'_> {
                 .step("rows-fit", Check, "the restored rows fit the table")
                 .with([self.in_primary(format!("check-{flag}-table <database> <table>"))]);
             restore.command("restore", name, &format!("table:text {flag}:flag {REST}"));
-            restore.automated([fits, self.check_room(), apply.clone()]);
+            // A merge takes no live row back, so what a service remembers stays true.
+            let with_clients = |apply| match flag {
+                "swap" => [store.stop_clients(), Some(apply), store.start_clients()],
+                _ => [None, Some(apply), None],
+            };
+            restore.automated([fits, self.check_room()]);
+            restore.automated(with_clients(apply.clone()).into_iter().flatten());
 
             restore.command(
                 "restore",
@@ -114,10 +120,11 @@ impl Parts<'_> {
                 &format!("table:text to:position {flag}:flag {REST}"),
             );
             restore.automated(self.load_rows(flag));
-            restore.automated([AutomatedStep {
+            let apply = AutomatedStep {
                 question: (flag == "merge").then_some("merge these rows?"),
                 ..apply
-            }]);
+            };
+            restore.automated(with_clients(apply).into_iter().flatten());
         }
 
         restore.command("restore", name, "table:text discard:flag database:text?");
@@ -128,7 +135,15 @@ impl Parts<'_> {
         let load = format!("table DATABASE TABLE {TIME}");
         restore.by_hand(self.manual(text::restore_rows(), RESTORE, load));
         restore.by_hand(self.manual(text::merge_rows(), RESTORE, "merge-table DATABASE TABLE"));
-        restore.by_hand(self.manual(text::swap_rows(), RESTORE, "swap-table DATABASE TABLE"));
+        restore.by_hand(self.manual(
+            text::check_swap(),
+            RESTORE,
+            "check-swap-table DATABASE TABLE",
+        ));
+        self.swap_by_hand(
+            &mut restore,
+            self.manual(text::swap_rows(), RESTORE, "swap-table DATABASE TABLE"),
+        );
         restore
     }
 
@@ -200,19 +215,27 @@ impl Parts<'_> {
             load.expect("copied …\n…\nDATABASE is back under the name DATABASE_restored."),
         );
         restore.by_hand(Instruction::say(text::inspect_database()));
+        let swap = self.manual(text::swap_database(), ONE_DATABASE, "DATABASE --use");
+        self.swap_by_hand(
+            &mut restore,
+            swap.expect(
+                "Clients get the restored DATABASE from now on. \
+             DATABASE_before has what they had, and lets nobody in.",
+            ),
+        );
+        restore.by_hand(Instruction::say(text::after_database()));
+        restore
+    }
+
+    fn swap_by_hand(&self, restore: &mut Restore, swap: Instruction) {
+        let (store, name) = (self.store, self.store.name);
         if let Some(step) = store.stop_clients() {
             restore.by_hand(manual(text::stop_clients(name), step.lines));
         }
-        let swap = self.manual(text::swap_database(), ONE_DATABASE, "DATABASE --use");
-        restore.by_hand(swap.expect(
-            "Clients get the restored DATABASE from now on. \
-             DATABASE_before has what they had, and lets nobody in.",
-        ));
+        restore.by_hand(swap);
         if let Some(step) = store.start_clients() {
             restore.by_hand(manual(text::start_clients(name), step.lines));
         }
-        restore.by_hand(Instruction::say(text::after_database()));
-        restore
     }
 
     /// `then` tells the program what follows: `merge`, `swap` or nothing.

@@ -106,9 +106,12 @@ texts! {
     merge_rows():
         "Add the rows that the table lacks, in one transaction that fires no trigger:",
         "在一个不触发触发器的事务中补回表中缺少的行：";
+    check_swap():
+        "After a merge, you are done. To replace all rows instead, first check that the restored ones fit:",
+        "合并之后即已完成。如果要改为替换所有行，请先检查恢复出的行是否适用：";
     swap_rows():
-        "Or replace all rows in the same way, which keeps the current ones in `TABLE_before`:",
-        "也可以用同样的方式替换所有行，现有的行保留在 `TABLE_before` 中：";
+        "Replace all rows in one transaction, which keeps the current ones in `TABLE_before`:",
+        "在一个事务中替换所有行，现有的行保留在 `TABLE_before` 中：";
     dropped_title(name):
         "A table of {name} was dropped",
         "{name} 的一张表被删除";

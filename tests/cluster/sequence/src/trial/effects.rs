@@ -133,7 +133,7 @@ impl Trial<'_> {
             );
             let kept = self.untouched("web");
             ensure!(
-                *scope == Scope::Table || kept.is_empty(),
+                kept.is_empty(),
                 "{kept:?} may still cache the replaced data"
             );
             if *scope != Scope::Table {

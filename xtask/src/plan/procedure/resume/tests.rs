@@ -110,6 +110,17 @@ fn a_citus_restore_of_an_earlier_release_goes_on() {
 }
 
 #[test]
+fn every_restore_stops_the_services_before_it_overwrites_data() {
+    let plan = &WITH_CACHE_BACKUPS.compiled[0].plans["hosts"];
+    for (_, restore) in plan.automations().filter(|(_, one)| one.verb == "restore") {
+        let first = |effect| restore.steps.iter().position(|step| step.effect == effect);
+        let order = [Effect::StopClients, Effect::Destroy, Effect::StartClients].map(first);
+        let is_right = order[1].is_none() || order[0].is_some() && order.is_sorted();
+        assert!(is_right, "{:?}", restore.usage("shop"));
+    }
+}
+
+#[test]
 fn members_are_unfit_from_the_stop_to_the_last_overwrite() {
     let plan = &TEMPLATE.compiled[0].plans["hosts"];
     let unfit = |mut journal: Journal| {
