@@ -36,6 +36,8 @@ pub(crate) struct Situation {
     pub(crate) drift: BTreeMap<String, String>,
     /// Those at whose time a new certificate would not be valid yet.
     pub(crate) late: Vec<String>,
+    /// Why Kubernetes has not told the time of its nodes.
+    pub(crate) unknown_clock: Option<String>,
     /// The members to whose ports this machine has no route.
     pub(crate) unroutable: BTreeSet<String>,
 }
@@ -139,7 +141,7 @@ impl Situation {
         Vec::from_iter(problems)
     }
 
-    /// Refuses new certificates while their readers have these problems, or a clock is behind.
+    /// Refuses new certificates while their readers have these problems, or a clock is behind or unknown.
     pub(crate) fn must_take_certificates(
         &self,
         mut problems: Vec<String>,
@@ -152,6 +154,12 @@ impl Situation {
             format!(
                 "the clock of {who} is behind this machine's, so new certificates would not be \
                  valid there yet: run `sudo timedatectl set-ntp true` on both"
+            )
+        }));
+        problems.extend(self.unknown_clock.iter().map(|why| {
+            format!(
+                "cannot tell the time of Kubernetes, where new certificates may not be valid yet: {why}; \
+                 see `kubectl -n kube-node-lease get leases`"
             )
         }));
         if problems.is_empty() {

@@ -29,8 +29,8 @@ impl HostFacts {
             ..Self::default()
         };
         facts.must_be_known(&replies)?;
-        let clock = replies.output("clock")?.parse();
-        facts.ahead = clock.map_or(0, |clock: i64| clock - now());
+        let clock = replies.output("clock")?.parse::<i64>();
+        facts.ahead = clock.map_err(|_| "it does not tell its time")? - now();
         facts.folder = replies.output("folder")?.to_owned();
         facts.history = History::read(replies.output("history")?);
         facts.files = owned(sums(replies.printed("files")));

@@ -7,13 +7,14 @@ use lurus_spec::targets::Holder;
 use lurus_spec::targets::k3s::K3s;
 
 use super::{Rotation, hosts_of, pods, warning};
+use crate::backend::answer::Answer;
 use crate::backend::served;
 use crate::check::primaries;
 use crate::check::rotation::{BEHIND, Situation, see_status};
 use crate::observe::drift::line_digests;
 use crate::observe::hosts::Observed;
 use crate::observe::{Observer, Question, Topic};
-use crate::secrets::certificate::{Time, now};
+use crate::secrets::certificate::now;
 use crate::system::outcome::Failure;
 use crate::system::target::On;
 use crate::system::terminal::eprint;
@@ -103,13 +104,11 @@ impl Rotation<'_> {
                 let mut members = holders.iter().flat_map(|holder| holder.members);
                 members.any(|member| member.host.as_str() == host)
             }),
-            On::K3s => {
-                let times = ask(K3s::CLOCKS).unwrap_or_default().replace('T', " ");
-                let latest = times.lines().max();
-                if latest.is_some_and(|time| time < &Time::minute(least)[..16]) {
-                    seen.late.push("Kubernetes".to_owned());
-                }
-            }
+            On::K3s => match is_behind(ask(K3s::CLOCKS), least) {
+                Answer::Yes => seen.late.push("Kubernetes".to_owned()),
+                Answer::No => {}
+                Answer::Unknown(why) => seen.unknown_clock = Some(why),
+            },
         }
     }
 
@@ -149,5 +148,45 @@ impl Rotation<'_> {
             .map_err(|silent| Failure::Machine(silent.join("; ")))?;
         seen.states.extend(states);
         Ok(())
+    }
+}
+
+/// Whether the newest of the times that Kubernetes has printed is before the minute of `least`.
+fn is_behind(reply: Result<String, String>, least: i64) -> Answer {
+    let text = match reply {
+        Ok(text) => text,
+        Err(why) => return Answer::Unknown(why),
+    };
+    let times = text.lines().filter_map(|line| line.trim().parse().ok());
+    match times.map(jiff::Timestamp::as_second).max() {
+        Some(latest) if latest < least - least % 60 => Answer::Yes,
+        Some(_) => Answer::No,
+        None => Answer::Unknown("no node has a lease with a time".to_owned()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_clock_that_is_not_told_is_unknown() {
+        let noon = "2027-01-01T12:00:30Z".parse::<jiff::Timestamp>().unwrap();
+        let judge = |reply: Result<&str, &str>| {
+            let reply = reply.map(str::to_owned).map_err(str::to_owned);
+            is_behind(reply, noon.as_second())
+        };
+        let [early, timely] = ["2027-01-01T11:59:59.5Z\n", "2027-01-01T12:00:01.000000Z\n"];
+        assert_eq!(judge(Ok(early)), Answer::Yes);
+        assert_eq!(judge(Ok(&format!("{early}<none>\n{timely}"))), Answer::No);
+        for reply in [Err("timed out"), Ok(""), Ok("<none>\n")] {
+            let Answer::Unknown(why) = judge(reply) else {
+                panic!("{reply:?}");
+            };
+            let mut seen = Situation::default();
+            seen.unknown_clock = Some(why);
+            let refusal = seen.must_take_certificates(Vec::new(), String::new());
+            assert!(format!("{refusal:?}").contains("cannot tell the time"));
+        }
     }
 }

@@ -30,7 +30,10 @@ fn state(workspace: &Workspace, line: &str) -> String {
         };
         answer += &format!("==> {} 0\n{reply}\n", question.split(' ').next().unwrap());
     }
-    answer += "==> clock 0\n\n==> containers 0\n";
+    answer += &format!(
+        "==> clock 0\n{}\n==> containers 0\n",
+        crate::secrets::certificate::now()
+    );
     for (group, member) in compiled.plans["hosts"].members() {
         let state = match group.kind {
             Kind::Service => "running\tUp 1 hour (healthy)",

@@ -244,7 +244,8 @@ impl Place {
             let secrets = self.secrets.unwrap_or(&secrets);
             let files = format!("{files}{}  ./.env", digest(secrets.as_bytes()));
             return Ok(format!(
-                "==> clock 0\n\n==> folder 0\n{}\n==> files 0\n{files}\n==> containers 0\n{}",
+                "==> clock 0\n{}\n==> folder 0\n{}\n==> files 0\n{files}\n==> containers 0\n{}",
+                crate::secrets::certificate::now(),
                 self.folder,
                 members.concat()
             ));
