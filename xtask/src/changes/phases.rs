@@ -46,6 +46,8 @@ phases! {
     FetchImagesOfNewHosts,
 
     // The members.
+    /// The services of a store that starts empty stop, and the hosts note that it waits for its restore.
+    StopClients,
     /// Those that move or go hand over and stop.
     Vacate,
     /// Stores forget members, and change what they cannot change one member at a time.

@@ -11,30 +11,19 @@ use crate::observe::departures::Departures;
 use crate::observe::growth::outgrown;
 use crate::observe::hosts::Observed;
 
-impl Admission<'_> {
+impl<'a> Admission<'a> {
     pub(super) fn lost_stores(
         &self,
         observed: &Observed,
         departures: &Departures<'_>,
     ) -> Vec<String> {
-        let grown = outgrown(self.plan, self.record, observed);
         let mut found = BTreeSet::new();
-        for group in &self.plan.workloads {
-            if group.volumes.is_empty() || !self.would_start_empty(group, observed) {
-                continue;
-            }
-            let is_growing = grown.iter().any(|other| other.name == group.name);
-            let mut orphans = departures.orphaned.iter();
-            let is_orphaned = orphans.any(|(other, ..)| other.name == group.name);
-            // A store without a primary, such as a single Redis, starts empty when its host is replaced.
-            let is_lost = group.leads.is_some()
-                && (is_growing || is_orphaned || was_deployed(group, observed));
-
+        for (group, is_lost) in self.without_data(observed, departures) {
             let mut absent = BTreeSet::from_iter(group.members.iter().map(|one| one.host.as_str()));
             absent.retain(|host| !observed.hosts.contains_key(*host));
             let absent = Vec::from_iter(absent).join(" and ");
             // No flag overrides this: a host that returned with the data would form a second store.
-            if !absent.is_empty() && (is_lost || is_growing) {
+            if !absent.is_empty() {
                 found.insert(format!(
                     "{} would start empty, because no host that answers has its data: \
                      bring {absent} back, or replace what is lost for good, and roll out again",
@@ -50,6 +39,42 @@ impl Admission<'_> {
             }
         }
         found.into_iter().collect()
+    }
+
+    /// The stores that start empty, and whose operator is told to restore them next.
+    pub(crate) fn stores_to_restore(&self, observed: &Observed) -> BTreeSet<&'a str> {
+        let departures = Departures::of(self.plan, self.record, observed);
+        let groups = self.without_data(observed, &departures).into_iter();
+        let lost = groups.filter(|(group, is_lost)| *is_lost && self.has_backups(group));
+        let lost = lost.filter(|_| has_volumes(observed));
+        lost.map(|(group, _)| group.component.as_str()).collect()
+    }
+
+    /// The groups that have had data, which no host has that answers. Each comes with whether that is a loss.
+    fn without_data(
+        &self,
+        observed: &Observed,
+        departures: &Departures<'_>,
+    ) -> Vec<(&'a Workload, bool)> {
+        let grown = outgrown(self.plan, self.record, observed);
+        let groups = self.plan.workloads.iter();
+        let empty = groups
+            .filter(|group| !group.volumes.is_empty() && self.would_start_empty(group, observed));
+        let found = empty.filter_map(|group| {
+            let is_growing = grown.iter().any(|other| other.name == group.name);
+            let mut orphans = departures.orphaned.iter();
+            let is_orphaned = orphans.any(|(other, ..)| other.name == group.name);
+            // A store without a primary, such as a single Redis, starts empty when its host is replaced.
+            let is_lost = group.leads.is_some()
+                && (is_growing || is_orphaned || was_deployed(group, observed));
+            (is_lost || is_growing).then_some((group, is_lost))
+        });
+        found.collect()
+    }
+
+    fn has_backups(&self, group: &Workload) -> bool {
+        let mut procedures = self.plan.automations();
+        procedures.any(|(_, own)| own.verb == "restore" && own.subject == group.component.as_str())
     }
 
     /// A new group of a component that has data, such as a worker of Citus, is meant to be empty.
@@ -68,18 +93,18 @@ impl Admission<'_> {
 
     fn way_out(&self, group: &Workload, observed: &Observed) -> String {
         let (cluster, store) = (&self.plan.folder, group.component.as_str());
-        let mut procedures = self.plan.automations();
-        if !procedures.any(|(_, own)| own.verb == "restore" && own.subject == store) {
+        if !self.has_backups(group) {
             "add `--start-empty`; it has no backups".to_owned()
-        } else if observed.hosts.values().all(|host| host.volumes.is_empty()) {
+        } else if !has_volumes(observed) {
             format!("run `cargo xtask restore {cluster} --site`")
         } else {
-            format!(
-                "add `--start-empty`, and then run `cargo xtask restore {cluster} {store}`, \
-                 which discards what clients write until then"
-            )
+            format!("add `--start-empty`, and then run `cargo xtask restore {cluster} {store}`")
         }
     }
+}
+
+fn has_volumes(observed: &Observed) -> bool {
+    observed.hosts.values().any(|host| !host.volumes.is_empty())
 }
 
 /// Whether a rollout that included it has finished on any host.

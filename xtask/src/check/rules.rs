@@ -17,7 +17,11 @@ use crate::system::target::On;
 /// What speaks against giving the hosts other files. Whatever is stopped would then start, also without a step that says so.
 pub(crate) fn may_deploy(plan: &Plan, on: On, observed: &Observed) -> Vec<Refusal> {
     let holds = Holds::of(plan, on, observed);
-    let mut found = holds.unfinished.map_or(holds.abandoned, |only| vec![only]);
+    let guards = holds
+        .abandoned
+        .into_iter()
+        .chain(holds.waiting.into_values());
+    let mut found = holds.unfinished.map_or(guards.collect(), |only| vec![only]);
     found.extend(holds.out.keys().map(|host| {
         Refusal::new(
             Risk::Held(Hold::Maintenance),
@@ -157,6 +161,9 @@ impl<'a> Rules<'a> {
         let needs_data = effect.does == Does::Start || matches!(action, Action::StepDown(_));
         if needs_data && group.is_some_and(|group| !group.volumes.is_empty()) {
             found.extend(holds.abandoned.iter().cloned());
+        }
+        if effect.does == Does::Start {
+            found.extend(holds.waiting.get(member).cloned());
         }
         found
     }

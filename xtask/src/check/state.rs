@@ -55,6 +55,8 @@ pub(crate) struct State {
 pub(crate) struct Holds {
     pub(super) unfinished: Option<Refusal>,
     pub(super) abandoned: Vec<Refusal>,
+    /// By member, why it waits for the restore of a store.
+    pub(super) waiting: BTreeMap<String, Refusal>,
     /// By host.
     pub(super) out: BTreeMap<String, Purpose>,
     /// The hosts whose members are unknown, each with the reason.
@@ -98,12 +100,22 @@ impl Holds {
 
     /// Those of a procedure, which has the only unfinished journal itself.
     pub(crate) fn abandoned(journals: &[Journal]) -> Self {
-        let risk = Risk::Held(Hold::AbandonedRestore);
-        let refusal = |journal: &Journal| Refusal::new(risk, journal.danger(), journal.way_out());
-        Self {
-            abandoned: journals.iter().map(refusal).collect(),
-            ..Self::default()
+        let mut holds = Self::default();
+        for journal in journals {
+            let refusal = |risk| Refusal::new(risk, journal.danger(), journal.way_out());
+            match journal.empty_store() {
+                Some(_) => {
+                    let clients = journal.clients().map(str::to_owned);
+                    holds
+                        .waiting
+                        .extend(clients.map(|one| (one, refusal(Risk::EmptyStore))));
+                }
+                None => holds
+                    .abandoned
+                    .push(refusal(Risk::Held(Hold::AbandonedRestore))),
+            }
         }
+        holds
     }
 }
 

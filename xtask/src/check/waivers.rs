@@ -14,6 +14,8 @@ pub(crate) enum Risk {
     /// The member's own host does not answer.
     Unreachable,
     Held(Hold),
+    /// Services would write to a store that waits for its restore.
+    EmptyStore,
     /// A group loses its quorum, its primary or its last ready member, although it has enough members to avoid that.
     Outage,
     /// The host of a peer is down, left out or out of service.
@@ -42,6 +44,7 @@ impl Risk {
             Self::Held(Hold::Maintenance) => "maintenance",
             Self::Held(Hold::Move) => "unfinished-move",
             Self::Held(Hold::Rotation) => "missed-rotation",
+            Self::EmptyStore => "empty-store",
             Self::Outage => "outage",
             Self::HostDown => "host-down",
             Self::Unhealthy => "unhealthy-member",
@@ -59,7 +62,7 @@ impl Risk {
 
     fn yields_to_anyway(self) -> bool {
         match self {
-            Self::DataLoss | Self::Unreachable | Self::Held(_) => false,
+            Self::DataLoss | Self::Unreachable | Self::Held(_) | Self::EmptyStore => false,
             Self::Outage
             | Self::HostDown
             | Self::Unhealthy
@@ -117,6 +120,8 @@ pub(crate) enum Exception {
     Restore,
     /// The rollouts that are steps of that restore.
     SiteRestore,
+    /// It stops the services of a store that starts empty, and may be repeated until the restore.
+    EmptyStart,
     /// Members in adjacent states may be unable to ask each other.
     Encryption,
     /// A leaked secret cannot wait for a host.
@@ -130,8 +135,8 @@ pub(crate) enum Exception {
 impl Exception {
     fn risks(self) -> (&'static str, &'static [Risk]) {
         use Risk::{
-            ClosedPort, FailedSwitchover, Held, HostDown, Outage, SkippedCheck, Unhealthy,
-            UnknownPrimary,
+            ClosedPort, EmptyStore, FailedSwitchover, Held, HostDown, Outage, SkippedCheck,
+            Unhealthy, UnknownPrimary,
         };
         match self {
             Self::Stop => ("`stop`", &[Outage]),
@@ -139,7 +144,11 @@ impl Exception {
             Self::Repair => ("the repair", &[SkippedCheck, FailedSwitchover]),
             Self::HostIsOut => ("a host that is out", &[Outage]),
             Self::Procedure => ("the procedure", &[Outage]),
-            Self::Restore => ("the restore", &[Outage, Held(Hold::AbandonedRestore)]),
+            Self::Restore => (
+                "the restore",
+                &[Outage, Held(Hold::AbandonedRestore), EmptyStore],
+            ),
+            Self::EmptyStart => ("`--start-empty`", &[Outage, EmptyStore]),
             Self::SiteRestore => (
                 "the restore",
                 &[Held(Hold::Restore), Held(Hold::AbandonedRestore)],

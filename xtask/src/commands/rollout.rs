@@ -54,7 +54,7 @@ pub(crate) struct Arguments {
     /// Move the members of this former host, with their data. It is needed only if no host stays, because the others know of it
     #[arg(long, value_name = "HOST", value_parser = |name: &str| name.parse::<HostName>().map_err(|why| why.to_string()))]
     from: Option<HostName>,
-    /// Start with empty stores, although the cluster may have run on other hosts
+    /// Start with empty stores, although the cluster may have run on other hosts. If only one store is lost, its services stay stopped until it is restored
     #[arg(long, conflicts_with = "from")]
     start_empty: bool,
     /// How long an instance of a service may take to pass its readiness check [default: 180]

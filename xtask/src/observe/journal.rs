@@ -20,6 +20,11 @@ use crate::system::target::On;
 /// The files in a host's folder of state.
 pub(crate) const FILE: &str = Hold::Restore.mark();
 pub(crate) const ABANDONED: &str = Hold::AbandonedRestore.mark();
+pub(crate) const ENDED: &str = "procedures-ended";
+
+/// The values of the guard that `rollout --start-empty` leaves: the store, and the members that use it.
+const EMPTY_STORE: &str = "empty-store";
+const CLIENTS: &str = "clients";
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Journal {
@@ -53,6 +58,37 @@ pub(crate) struct StepRecord {
 }
 
 impl Journal {
+    /// The guard of a store that starts empty. It is kept like an abandoned restore, so the same commands lift it.
+    pub(crate) fn empty_start(cluster: &str, store: &str, clients: &[&str], began: String) -> Self {
+        let values = [
+            (EMPTY_STORE, store.to_owned()),
+            (CLIENTS, clients.join(" ")),
+        ];
+        Self {
+            began,
+            id: format!("restore {store}"),
+            title: format!("the empty start of {store}"),
+            command: format!("cargo xtask restore {cluster} {store}"),
+            values: values.map(|(name, value)| (name.to_owned(), value)).into(),
+            ..Self::default()
+        }
+    }
+
+    pub(crate) fn json(&self) -> String {
+        serde_json::to_string(self).expect("texts and numbers")
+    }
+
+    /// The store, if this is the guard of an empty start.
+    pub(crate) fn empty_store(&self) -> Option<&str> {
+        self.values.get(EMPTY_STORE).map(String::as_str)
+    }
+
+    /// The members that such a guard keeps stopped.
+    pub(crate) fn clients(&self) -> impl Iterator<Item = &str> {
+        let names = self.values.get(CLIENTS).into_iter();
+        names.flat_map(|names| names.split(' '))
+    }
+
     /// Whether it is a run of this procedure, perhaps to another time.
     pub(crate) fn is_of(&self, id: &str, title: &str) -> bool {
         !id.is_empty() && self.id == id || self.title == title
@@ -78,6 +114,9 @@ impl Journal {
 
     /// For one that was abandoned.
     pub(crate) fn danger(&self) -> String {
+        if let Some(store) = self.empty_store() {
+            return format!("{store} is empty, and its restore would discard what services write");
+        }
         let (title, done, all) = (&self.title, self.done, self.steps.len());
         format!(
             "{title} was abandoned after {done} of {all} steps, \
@@ -86,6 +125,13 @@ impl Journal {
     }
 
     pub(crate) fn way_out(&self) -> String {
+        if self.empty_store().is_some() {
+            return format!(
+                "run `{0}`, or keep it empty with `{0} --abandon --anyway`; \
+                 if its first rollout was interrupted, repeat that with `--start-empty`",
+                self.command
+            );
+        }
         format!(
             "restore again, to another time if need be; \
              or accept their data with `{} --abandon --anyway`",
@@ -130,7 +176,7 @@ pub(crate) struct Journals {
     pub(crate) behind: BTreeSet<String>,
     pub(crate) unfinished: Option<Journal>,
     pub(crate) attempt: Option<Attempt>,
-    /// The restores that have left members unfit to start.
+    /// The restores that have left members unfit to start, and the stores that wait empty for one.
     pub(crate) abandoned: Vec<Journal>,
 }
 
@@ -172,7 +218,7 @@ impl Journals {
                     })?);
                 }
             }
-            ended.extend(facts.note("procedures-ended").lines());
+            ended.extend(facts.note(ENDED).lines());
             if facts.marks.contains("brought") {
                 all.deployed.insert(host.clone());
             }

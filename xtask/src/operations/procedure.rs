@@ -228,12 +228,16 @@ impl<'a> Run<'a> {
         approval: &Approval,
     ) -> Result<(), Failure> {
         let (mut journal, title, on) = (start.journal, &procedure.title, procedure.on);
+        let mut guards = files.seen.abandoned.iter();
+        let waiting = Vec::from_iter(guards.clone().flat_map(Journal::clients));
         // After an unfinished or abandoned restore, the services may be stopped because of that one.
         if procedure.stops_clients()
             && files.seen.unfinished.is_none()
-            && files.seen.abandoned.is_empty()
+            && guards.all(|guard| guard.empty_store().is_some())
         {
-            let stopped = step::stopped(procedure, &self.shell);
+            let mut stopped = step::stopped(procedure, &self.shell);
+            // After an empty start, they may lack their images and migrations: the next rollout starts them.
+            stopped.extend(waiting.into_iter().map(str::to_owned));
             journal
                 .values
                 .insert(STOPPED_BEFORE.to_owned(), stopped.join(" "));
@@ -298,7 +302,14 @@ impl<'a> Run<'a> {
                 }
                 let now = (!procedure.sets_up_hosts()).then(jiff::Timestamp::now);
                 let stores = restored::stores(procedure.plan);
-                let times = restored::summary(&stores, &steps.values, now);
+                let mut times = restored::summary(&stores, &steps.values, now);
+                let lifted = procedure.supersedes(&journal);
+                if lifted.iter().any(|guard| guard.empty_store().is_some()) {
+                    times += &format!(
+                        "next, `cargo xtask rollout {}` starts the services\n",
+                        self.name
+                    );
+                }
                 print(&format!(
                     "{GOOD}done:{GOOD:#} {title} after {seconds} s\n{times}"
                 ))

@@ -186,7 +186,9 @@ impl Rollout<'_> {
                 "{HEADING}{cluster}{HEADING:#} changes\n  {changes}\n"
             ))?;
         }
+        let awaits_restore = passes.awaits_restore();
         let done = match options.extent {
+            _ if awaits_restore => "started empty",
             Extent::SetUp => "set up",
             Extent::Whole | Extent::Rest => "rolled out",
         };
@@ -195,7 +197,12 @@ impl Rollout<'_> {
             done: Some(done),
             ..Runner::new(lock, &options.consent)
         };
-        if passes.run(&runner)? && !matches!(options.extent, Extent::SetUp) {
+        let has_run = passes.run(&runner)?;
+        if has_run && awaits_restore {
+            print(&format!(
+                "its services stay stopped: restore the store as the plan says, and then run `cargo xtask rollout {cluster}`\n"
+            ))?;
+        } else if has_run && options.extent != Extent::SetUp {
             self.list_leftovers(options, hosts)?;
         }
         Ok(())

@@ -4,6 +4,7 @@ mod admission;
 pub(crate) mod certificates;
 pub(crate) mod change;
 pub(crate) mod compare;
+mod empty_start;
 pub(crate) mod first_runs;
 mod leftovers;
 pub(crate) mod lists;
@@ -23,12 +24,12 @@ use lurus_spec::plan::Plan;
 use self::change::Change;
 pub(crate) use self::compare::Differences;
 use self::roles::Roles;
-use crate::check::{CheckedPlan, State, Waivers, check};
+use crate::check::{CheckedPlan, Exception, State, Waivers, check};
 use crate::observe::former;
 use crate::observe::hosts::Observed;
 use crate::observe::secrets::LocalSecrets;
 use crate::plan::encryption::Pass;
-use crate::step::{Stage, StepKind};
+use crate::step::{Action, Stage, StepKind};
 use crate::system::images::SavedImages;
 use crate::system::outcome::Failure;
 use crate::system::target::On;
@@ -55,6 +56,12 @@ impl Extent {
             stages.truncate(stages.iter().position(starts).unwrap_or(stages.len()));
         }
     }
+}
+
+/// Whether these stages leave the rollout unfinished until a store is restored.
+pub(crate) fn awaits_restore(stages: &[Stage]) -> bool {
+    let mut steps = stages.iter().flat_map(|stage| &stage.steps);
+    steps.any(|step| matches!(step.action, Action::AwaitRestore(..)))
 }
 
 /// What is deployed, and what the operator has asked for.
@@ -106,12 +113,14 @@ impl Planner<'_> {
     ) -> Result<CheckedPlan, Failure> {
         let state = self.state(observed, &change, roles);
         let mut stages = self.stages(observed, change, roles);
-        // The restore of a site makes its own backups, once the data is back.
-        if self.extent == Extent::Whole && self.without.is_empty() {
+        let awaits = awaits_restore(&stages);
+        // A restore makes its own backups, once the data is back.
+        if self.extent == Extent::Whole && self.without.is_empty() && !awaits {
             first_runs::add(self.plan, observed, &mut stages);
         }
         self.extent.limit(&mut stages);
-        check(self.plan, On::Hosts, state, stages, self.waivers)
+        let waivers = self.waivers.and(awaits.then_some(Exception::EmptyStart));
+        check(self.plan, On::Hosts, state, stages, waivers)
     }
 
     fn state(&self, observed: &Observed, change: &Change<'_>, roles: &Roles) -> State {

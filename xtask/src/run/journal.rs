@@ -57,7 +57,7 @@ impl<'a> JournalFiles<'a> {
         self.must_be_unchanged()?;
         self.lift(&abandonment.lifted)?;
         if let Some(guard) = abandonment.guard {
-            self.write("abandon", &serde_json::to_string(guard)?)?;
+            self.write("abandon", &guard.json())?;
         }
         match &self.seen.unfinished {
             Some(journal) => self.write("end", &journal.began),
@@ -152,7 +152,7 @@ impl<'a> Recorder<'a> {
                 ..self.journal.clone()
             };
             let refusal = journal.refusal().replace('\n', " ");
-            let json = serde_json::to_string(&journal)?;
+            let json = journal.json();
             self.files.write("save", &format!("{refusal}\n{json}"))?;
             self.saved.replace(Some(journal));
         }

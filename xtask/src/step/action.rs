@@ -86,6 +86,12 @@ actions! {
         ("{}", step.title()), [each(stops, &[Does::Stop]), each(starts, &[Does::Start])].concat();
     RestartClient(restart: Box<Action>) => restart.kind(), ("{}", restart.id()), ("restart {}", restart.title()), restart.effects();
 
+    /// `guard` is the line that the hosts keep.
+    AwaitRestore(store: String, guard: String) => Change, ("await-restore/{store}"),
+        ("the hosts note that {store} waits for its restore"), NONE;
+    StopClients(store: String, members: Vec<Subject>) => Change, ("stop-clients/{store}"),
+        ("stop the services that use {store}"), each(members, &[Does::Stop]);
+
     // Membership.
     Join(member: Subject) => Change, ("join/{member}"), ("{member} joins {}", member.group),
         member.gets([Does::Stop, Does::Start, Does::Join]);

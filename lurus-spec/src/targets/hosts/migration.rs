@@ -62,7 +62,16 @@ impl Hosts {
                 && workload.awaits(migrating)
                 && member.host.as_str() == host
         });
-        let timers = waiting.filter_map(|(_, member)| task::timer_of(plan, member));
+        Self::hold_timers_of(plan, host, waiting.map(|(_, member)| member))
+    }
+
+    /// The same for these members of the host.
+    pub fn hold_timers_of<'m>(
+        plan: &Plan,
+        host: &str,
+        members: impl Iterator<Item = &'m Member>,
+    ) -> Option<String> {
+        let timers = members.filter_map(|member| task::timer_of(plan, member));
         let timers = timers.collect::<Vec<_>>().join(" ");
         let state = Hosts::state_folder(plan);
         // A host may not have the timer yet.

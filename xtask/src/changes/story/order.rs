@@ -398,6 +398,7 @@ fn entries<'p>(plan: &Plan, hosts: &BTreeMap<&str, Host<'_>>, work: &Work<'p>) -
             | Phase::FetchImages
             | Phase::Validate
             | Phase::FetchImagesOfNewHosts
+            | Phase::StopClients
             | Phase::Vacate
             | Phase::PrepareStores
             | Phase::AnnounceAddresses

@@ -91,6 +91,10 @@ impl<'a> Passes<'a> {
             first = all.plan_pass(0, false)?;
         }
         all.add_phase(first);
+        // The rollout after the restore takes the other passes.
+        if all.awaits_restore() {
+            all.passes.truncate(1);
+        }
         for index in 1..all.passes.len() {
             let [before, after] =
                 [index - 1, index].map(|at| &all.goal(at).description.compiled[0].plans[on.name()]);
@@ -98,6 +102,10 @@ impl<'a> Passes<'a> {
             all.add_phase(forecast);
         }
         Ok(all)
+    }
+
+    pub(crate) fn awaits_restore(&self) -> bool {
+        crate::plan::rollout::awaits_restore(self.phases[0].plan.stages())
     }
 
     /// Whether no step is needed.

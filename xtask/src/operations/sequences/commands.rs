@@ -167,6 +167,17 @@ impl Terminal {
                 }
                 self.command(run, commit, "rollout shop --start-empty")
             }
+            ["restore", "shop", "pg"] => {
+                let mut members = named(commit.plan(), "pg")?.into_iter();
+                if members.all(|(group, one)| !run.world.runs(group, &Instance::of(one))) {
+                    return Err(Stop::Fault("pg has not started".to_owned()));
+                }
+                run.world
+                    .hosts
+                    .values_mut()
+                    .for_each(|host| host.guard = None);
+                Ok(())
+            }
             // A procedure has no effects that the checker knows, so this is what its runbook promises.
             ["run", "shop", "quorum-recovery", member] => {
                 let (workload, _) = named(commit.plan(), member)?[0];

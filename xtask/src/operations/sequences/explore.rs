@@ -179,6 +179,13 @@ impl Operator {
         for _ in 0..=MOST_COMMANDS {
             let refusal = match self.type_line(world, commit, &line) {
                 Err(Stop::Refused(text)) => text,
+                // It has asked for a restore and another rollout.
+                Ok(())
+                    if world.hosts.values().any(|host| host.guard.is_some())
+                        && line.contains(" --start-empty") =>
+                {
+                    return self.follow(world, commit, &line.replace(" --start-empty", ""));
+                }
                 result => return result,
             };
             match advice(&refusal, world, commit) {

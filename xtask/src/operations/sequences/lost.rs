@@ -1,6 +1,6 @@
 //! A database loses all its copies, while other hosts of the cluster survive.
 
-use lurus_spec::prelude::{Cluster, Etcd, Patroni, Redis};
+use lurus_spec::prelude::*;
 
 use super::commands::{Stop, Terminal};
 use super::commit::{Settings, TEMPLATE};
@@ -56,6 +56,58 @@ fn the_only_server_fails_while_it_grows() {
     world.replace("node-1");
     refuses(&mut world, TEMPLATE, "", "`cargo xtask restore shop pg`");
     starts_empty(world, TEMPLATE, "");
+}
+
+/// The application and the backups on the first host, and the database on the second.
+fn with_application(numbers: &[u8]) -> Cluster {
+    let (mut cluster, hosts) = site(numbers);
+    let [front, store] = [[hosts[0]], [hosts[1]]];
+    let pg = cluster.add(
+        Streaming::new("pg")
+            .on(store)
+            .primary(hosts[1])
+            .database("app"),
+    );
+    let dsn = pg.primary().dsn("app");
+    let service = |name| {
+        Service::new(name, ImageRef::new("store"))
+            .user(1000)
+            .env("DSN", dsn.clone())
+    };
+    cluster.add(service("web").on(hosts.clone()).migrate(["migrate"]));
+    cluster.add(service("report").on(front).schedule("03:00"));
+    let backups = Backups::new("backups").on(front).of(&pg);
+    cluster.add(backups.passphrase_stored("a safe"));
+    cluster
+}
+
+#[test]
+fn no_service_runs_between_an_empty_start_and_its_restore() {
+    let two = Settings::of(with_application).on(&[1, 2]);
+    let mut lost = World::deployed(two.commit());
+    lost.replace("node-2");
+    let start = format!("{ROLLOUT} --start-empty");
+    let cuts = Terminal::new()
+        .cuts(&lost, two.commit(), &start)
+        .into_iter();
+    for mut world in cuts.map(|(_, world)| world).chain([lost]) {
+        let is_safe = |world: &World| {
+            world.cluster["pg"].running.is_empty() || world.cluster["web"].running.is_empty()
+        };
+        assert!(is_safe(&world));
+        let mut terminal = Terminal::new();
+        terminal.run(&mut world, two.commit(), &start).unwrap();
+        assert!(is_safe(&world) && !world.cluster["pg"].running.is_empty());
+        for line in [ROLLOUT, "rollout shop --anyway", "restart shop web-1"] {
+            let result = terminal.run(&mut world.clone(), two.commit(), line);
+            let advice = "run `cargo xtask restore shop pg`";
+            assert!(
+                matches!(&result, Err(Stop::Refused(why)) if why.contains(advice)),
+                "{line}: {result:?}"
+            );
+        }
+        converges(world, two);
+    }
 }
 
 #[test]

@@ -83,6 +83,10 @@ impl World {
                 .notes
                 .insert("maintenance".to_owned(), purpose.word().to_owned());
         }
+        let guard = host.guard.clone();
+        facts
+            .notes
+            .extend(guard.map(|line| (crate::observe::journal::ABANDONED.to_owned(), line)));
         if !host.former_settings.is_empty() {
             facts.marks.insert("former-settings".to_owned());
         }

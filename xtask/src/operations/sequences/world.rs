@@ -42,6 +42,8 @@ pub(super) struct Host {
     pub(super) volumes: BTreeSet<String>,
     pub(super) out: Option<Purpose>,
     pub(super) booted_since_mark: Option<bool>,
+    /// That of a store that waits for its restore.
+    pub(super) guard: Option<String>,
 }
 
 impl World {
@@ -240,6 +242,7 @@ impl World {
             action,
             Action::Restart(_, Reason::Requested, _)
                 | Action::Resume(_)
+                | Action::StopClients(..)
                 | Action::StopHost(..)
                 | Action::PutBack(..)
         );
@@ -329,6 +332,13 @@ impl World {
                 for host in commit.hosts.keys() {
                     if !self.dead.contains_key(host) {
                         self.host(host).former_settings.clear();
+                    }
+                }
+            }
+            Action::AwaitRestore(_, guard) => {
+                for host in commit.hosts.keys() {
+                    if !self.dead.contains_key(host) {
+                        self.host(host).guard = Some(guard.clone());
                     }
                 }
             }

@@ -3,6 +3,7 @@
 use super::compare::compose_file;
 use super::lists::ListChange;
 use super::{Extent, Planner, placement};
+use crate::check::Exception;
 use crate::check::admission::Admission;
 use crate::observe::hosts::Observed;
 use crate::system::outcome::Failure;
@@ -22,13 +23,14 @@ impl<'a> Planner<'a> {
         let hosts = observed.hosts.iter();
         let broken = hosts.filter(|(_, facts)| facts.broken().next().is_some());
         let compose = broken.map(|(host, _)| (host.clone(), compose_file(self.compiled, host)));
+        let resumes = self.starts_empty && self.extent == Extent::Whole;
         Admission {
             plan: self.plan,
             record: &self.compiled.record,
             images: self.images,
             secrets: self.secrets,
             without: self.without,
-            waivers: self.waivers,
+            waivers: self.waivers.and(resumes.then_some(Exception::EmptyStart)),
             starts_empty: self.starts_empty,
             lists: lists.map(|list| (&list.group.name, list.joining)).collect(),
             compose: compose.collect(),

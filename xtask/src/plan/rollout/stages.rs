@@ -7,6 +7,7 @@ use lurus_spec::plan::{Member, Plan, Workload};
 use lurus_spec::targets::hosts::Hosts;
 
 use super::change::Change;
+use super::empty_start::{EmptyStart, needed};
 use super::lists::ListChange;
 use super::moving::Moving;
 use super::roles::Roles;
@@ -40,6 +41,7 @@ pub(super) struct Builder<'a> {
     pub(super) begun: BTreeSet<&'a Name>,
     /// The members that restart, by host.
     pub(super) started: BTreeMap<String, Vec<String>>,
+    empty_starts: Vec<EmptyStart<'a>>,
     /// The instances that get a new version.
     pub(super) released: Vec<Restart<'a>>,
 }
@@ -71,6 +73,11 @@ impl Builder<'_> {
                 }
             }
             Phase::FetchImagesOfNewHosts => self.images(false),
+            Phase::StopClients => {
+                let starts = self.empty_starts.iter();
+                self.stages
+                    .extend(starts.flat_map(|start| start.stages(plan, observed)));
+            }
             Phase::Vacate => {
                 for turn in &work.before_departures {
                     self.turn(turn);
@@ -130,6 +137,13 @@ impl Planner<'_> {
     ) -> Vec<Stage> {
         let plan = self.plan;
         self.order(observed, &mut change);
+        let empty_starts = self.empty_starts(observed);
+        if !empty_starts.is_empty() {
+            let (needed, work) = (needed(plan, &empty_starts), &mut change.work);
+            for turns in [&mut work.announcements, &mut work.turns] {
+                turns.retain(|turn| needed.contains(turn.component));
+            }
+        }
         let moving = Moving {
             plan,
             observed,
@@ -161,6 +175,7 @@ impl Planner<'_> {
             begun: BTreeSet::new(),
             started: BTreeMap::new(),
             released: Vec::new(),
+            empty_starts,
         };
         builder.runtime.unready = observed.unready();
         if builder.is_first_start() {
@@ -170,6 +185,9 @@ impl Planner<'_> {
         }
         for phase in Phase::ALL {
             builder.phase(*phase);
+            if *phase == Phase::UpdateComponents && !builder.empty_starts.is_empty() {
+                break;
+            }
         }
         let (mut stages, moving) = (builder.stages, builder.moving);
         stages.retain(|stage| !stage.is_empty());
