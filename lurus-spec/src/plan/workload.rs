@@ -196,6 +196,20 @@ impl Workload {
             .flatten()
     }
 
+    /// The paths of a member at which its image may have a `VOLUME`.
+    pub(crate) fn described_paths(&self, plan: &super::Plan, member: &Member) -> Vec<&str> {
+        let own = self.volumes_of(member).iter().map(|volume| &volume.mount);
+        let shared = self.shared_volumes_of(member).into_iter();
+        let shared = shared.filter(|volume| plan.shared_volume(member, volume).is_some());
+        let paths = own
+            .chain(shared.map(|volume| &volume.mount))
+            .chain(&self.scratch)
+            .chain(&self.scratch_programs)
+            .chain(&self.container.anonymous_volumes)
+            .chain(self.container.host_mounts.iter().map(|mount| &mount.path));
+        paths.map(|path| path.as_str()).collect()
+    }
+
     /// A read-only service without members.
     pub(crate) fn new(name: &Name, component: &Name, image: Image, resources: Resources) -> Self {
         Self {

@@ -67,7 +67,10 @@ impl Scripts {
             );
         }
         if !checks.is_empty() {
-            let functions = include_str!("check_images.sh");
+            let functions = concat!(
+                include_str!("check_images.sh"),
+                include_str!("../check_volumes.sh")
+            );
             let other =
                 "        (*) echo \"no service here has a member $member\" >&2 && exit 2 ;;";
             let main = format!(
@@ -97,16 +100,10 @@ fn checks(deployed: &Deployed<'_>) -> Vec<String> {
     let shared = shared
         .filter_map(|volume| Some((plan.shared_volume(member, volume)?, &volume.mount, "shared")));
     let mut volumes: Vec<_> = own.chain(shared).collect();
-    let described = (volumes.iter().map(|(_, path, _)| *path))
-        .chain(&workload.scratch)
-        .chain(&workload.scratch_programs)
-        .chain(&container.anonymous_volumes)
-        .chain(container.host_mounts.iter().map(|mount| &mount.path));
+    let described = workload.described_paths(plan, member);
     let name = format!("{project}-{}-1", member.name);
     let head = ["image", workload.name.as_str(), &name];
-    let mut lines = vec![line(
-        head.into_iter().chain(described.map(|path| path.as_str())),
-    )];
+    let mut lines = vec![line(head.into_iter().chain(described))];
 
     volumes.retain(|(_, path, _)| !container.read_only_shares.contains(*path));
     if !volumes.is_empty() {

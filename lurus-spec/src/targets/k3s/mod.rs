@@ -24,6 +24,7 @@ mod firewall;
 mod flux;
 mod given_servers;
 mod group;
+mod image_volumes;
 mod login;
 pub mod manifests;
 mod middleware;

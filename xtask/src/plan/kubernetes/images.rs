@@ -67,6 +67,17 @@ pub(crate) fn stages(
         });
         stages.extend([Stage::of(builds.collect()), Stage::of(brought)]);
     }
+    let mut checks: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+    for (host, line) in groups
+        .iter()
+        .filter_map(|group| K3s::check_volumes(plan, group))
+    {
+        checks.entry(host).or_default().push(line);
+    }
+    checks.retain(|host, _| hosts.contains_key(*host));
+    let checks = checks.into_iter();
+    let checks = checks.map(|(host, lines)| Step::new(Action::CheckImages(host.to_owned()), lines));
+    stages.push(Stage::of(checks.collect()));
     stages
 }
 
@@ -123,6 +134,63 @@ mod tests {
             lacking(plan, &[], ("node-2", &HostFacts::default()), &saved).contains_key(&image)
         };
         assert!(node_2_gets_it(true) && !node_2_gets_it(false));
+    }
+
+    /// An index with two platforms, of which the host has one.
+    const K3S: &str = r#"#!/bin/sh
+id() { printf 'sha256:%064d' "$1"; }
+case "$2 $4" in
+    'images ') echo REF TYPE DIGEST; echo "docker.io/$IMAGE index $(id 1) 1MiB" ;;
+    "content $(id 1)") echo "{\"manifests\": [{\"digest\": \"$(id 9)\"}, {\"digest\": \"$(id 2)\"}]}" ;;
+    "content $(id 2)") printf '{\n "config": {\n "digest": "%s"\n },\n "layers": []}' "$(id 3)" ;;
+    "content $(id 3)") echo "{\"config\":{$VOLUMES\"Labels\":{\"a\":\"b\"}},\"rootfs\":{}}" ;;
+    *) exit 1 ;;
+esac
+"#;
+
+    #[test]
+    fn a_volume_of_an_image_has_to_be_described() {
+        use std::os::unix::fs::PermissionsExt as _;
+
+        use lurus_spec::prelude::{HostRef, ImageRef, Service};
+
+        let mut cluster = sample::clusters().remove(0);
+        cluster.survives.clear();
+        let web = Service::new("web", ImageRef::new("consul")).user(1000);
+        let web = web.memory("16MiB").on([HostRef::new("node-1")]);
+        cluster.add(web.anonymous_volume("/cache"));
+        let compiled = lurus_spec::compile_plans(&cluster).unwrap();
+        let plan = &compiled.plans["k3s"];
+        let web = plan.workload(&"web".parse().unwrap()).unwrap();
+        let hosts = BTreeMap::from([("node-1".to_owned(), HostFacts::default())]);
+        let stages = stages(plan, &[web], &hosts, &SavedImages::default());
+        let line = &stages.last().unwrap().steps[0].lines[0];
+
+        let bin = tempfile::tempdir().unwrap();
+        let k3s = bin.path().join("k3s");
+        fs_err::write(&k3s, K3S).unwrap();
+        fs_err::set_permissions(&k3s, std::fs::Permissions::from_mode(0o755)).unwrap();
+        let refusal = |image: &str, volumes: &str| {
+            let host = r#"PATH=$0:$PATH; sudo() { "$@"; }; ssh() { eval "$2"; }"#;
+            let mut shell = std::process::Command::new("sh");
+            shell
+                .args(["-c", &format!("{host}; {line}")])
+                .arg(bin.path());
+            let ended = shell
+                .envs([("IMAGE", image), ("VOLUMES", volumes)])
+                .output()
+                .unwrap();
+            (!ended.status.success()).then(|| String::from_utf8(ended.stderr).unwrap())
+        };
+        let image = web.image.to_string();
+        assert_eq!(refusal(&image, ""), None);
+        assert_eq!(refusal(&image, r#""Volumes":{"/cache/":{}},"#), None);
+        let said = refusal(&image, r#""Volumes":{"/cache":{},"/uploads":{}},"#).unwrap();
+        assert!(
+            said.contains("`VOLUME /uploads`") && !said.contains("/cache"),
+            "{said}"
+        );
+        assert!(refusal("other:1", "").unwrap().contains("cannot read"));
     }
 
     #[test]
