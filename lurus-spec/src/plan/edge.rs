@@ -47,6 +47,11 @@ pub struct Access {
 }
 
 impl Access {
+    /// Whether proxies report the client's address in HTTP headers.
+    pub(crate) fn trusts_headers(&self) -> bool {
+        !self.proxies.is_empty() && !self.proxy_protocol
+    }
+
     /// The sources of its connections.
     pub(crate) fn sources(&self) -> Vec<Outside> {
         match self.open_to.is_empty() {

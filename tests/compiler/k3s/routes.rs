@@ -136,6 +136,7 @@ fn the_controller_gets_the_options_of_an_edge() {
             .serves(VirtualHost::new("www.lurus.cn").redirects_to("api.lurus.cn")),
     );
     let compiled = compiled(&cluster);
+    assert!(format!("{:?}", compiled.warnings).contains("visitors can forge"));
     let manifests = "bootstrap/node-1/var/lib/rancher/k3s/server/manifests";
     let files = [
         "edge.yaml".to_owned(),

@@ -386,6 +386,16 @@ fn has_port(plan: &Plan, group: &Name, port: &PortName) -> bool {
 pub(super) fn assets(plan: &Plan, report: &mut Report) {
     for edge in &plan.edges {
         denied::check(plan, edge, report);
+        if edge.access.trusts_headers() {
+            let component = &edge.component;
+            report.push(
+                ENDS.warning(format!("visitors can forge the beginning of `X-Forwarded-For` on `{}`", K3s.name()))
+                    .primary(edge.origin.clone(), "the ingress controller keeps the whole list of `.behind(…)`")
+                    .help(format!(
+                        "keep `{component}` as a component with `cluster.keep(…)`; or read the list from the right, and accept this warning"
+                    )),
+            );
+        }
         let names = edge.names.iter();
         let details = names.filter_map(|name| plan.served.get(&name.name));
         for (option, origin) in details.clone().flat_map(|details| &details.own_settings) {

@@ -144,7 +144,15 @@ fn removed_headers(edge: &Edge) -> Node {
     let of_proxies = OF_PROXIES
         .into_iter()
         .filter(|name| !admits_only_proxies && !name.starts_with("X-Forwarded-"));
-    let names = DROPPED.into_iter().chain(of_proxies).map(str::to_owned);
+    // From a trusted proxy, Traefik also keeps these, which CDNs pass on from their visitors.
+    let kept = ["X-Forwarded-Host", "X-Real-IP"]
+        .into_iter()
+        .filter(|_| edge.access.trusts_headers());
+    let names = DROPPED
+        .into_iter()
+        .chain(of_proxies)
+        .chain(kept)
+        .map(str::to_owned);
     map(names
         .chain(forwarding::with_underscores())
         .map(|name| (name, "")))
