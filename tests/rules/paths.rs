@@ -391,7 +391,7 @@ fn a_slot_asks_for_its_publication() {
     };
     finds(
         slot(SqlDatabase::new("app")),
-        "Warning L1413",
+        "Error L1413",
         ".publication(",
     );
     is_fine(slot(SqlDatabase::new("app").publication("changes")));

@@ -41,9 +41,13 @@ fn a_shared_program_keeps_its_readers_and_its_cost() {
 fn a_description_changes_no_program_and_a_slot_needs_no_new_link() {
     let plain = compiled(&cluster(|pg| pg));
     let other = compiled(&cluster(|pg| {
-        pg.database(SqlDatabase::new("orders").locale("de-DE"))
-            .user(SqlUser::new("feed").reads("orders").replicates())
-            .logical_slot("debezium", "orders")
+        pg.database(
+            SqlDatabase::new("orders")
+                .locale("de-DE")
+                .publication("feed"),
+        )
+        .user(SqlUser::new("feed").reads("orders").replicates())
+        .logical_slot("debezium", "orders")
     }));
     for (path, file) in other.tree.iter() {
         if path.as_str().contains("/lib/") || path.as_str().ends_with("/entrypoint.sh") {

@@ -63,11 +63,14 @@ fn half(view: &View<'_>, name: &Name, values: &[&Value], need: &Need) -> Option<
         true => "; for HTTP, take both from `.http()`",
         false => "",
     };
+    let title = format!("`{name}` gets the {has} of `{store}`, but not its {lacks}");
+    // A port alone fails loudly, and may be meant for a firewall or a label.
+    let finding = match has_host {
+        true => WHOLE.error(title),
+        false => WHOLE.warning(title),
+    };
     Some(
-        WHOLE
-            .warning(format!(
-                "`{name}` gets the {has} of `{store}`, but not its {lacks}"
-            ))
+        finding
             .primary(need.origin.clone(), why)
             .help(format!(
                 "pass `.{lacks}()` of the same endpoint too, in the variable that the program reads{for_http}"

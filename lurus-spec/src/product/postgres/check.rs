@@ -495,7 +495,7 @@ fn library(view: &View<'_>, report: &mut Report) {
                 let mark = package.mark;
                 report.push(
                     LIBRARY
-                        .warning(format!("the image of `{component}` does not pin the release of `{name}`"))
+                        .error(format!("the image of `{component}` does not pin the release of `{name}`"))
                         .primary(pin.origin.clone(), "a later build installs another release")
                         .secondary(origin.clone(), "only works with the same release on all members")
                         .help(format!(

@@ -107,8 +107,8 @@ fn timescaledb_is_pinned_to_one_release() {
         found
     };
     assert!(with("timescaledb2.19.3").is_empty());
-    assert_eq!(with("timescaledb"), ["warning L1404"]);
-    assert_eq!(with("timescaledb2.19"), ["warning L1404"]);
+    assert_eq!(with("timescaledb"), ["error L1404"]);
+    assert_eq!(with("timescaledb2.19"), ["error L1404"]);
     assert_eq!(with("timescaledb2.x"), ["error L1404"]);
 }
 

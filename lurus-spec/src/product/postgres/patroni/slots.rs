@@ -141,7 +141,7 @@ fn slots(view: &View<'_>, report: &mut Report) {
             } else if publications(patroni, database).is_empty() {
                 report.push(
                     SLOTS
-                        .warning(format!("slot `{}` may be created before its publication", value.name))
+                        .error(format!("slot `{}` may be created before its publication", value.name))
                         .primary(origin.clone(), format!("`{database}` has no publication"))
                         .help(format!(
                             "write `.database(SqlDatabase::new(\"{database}\").empty_publication(\"NAME\"))`, with the name that the consumer reads; or `.publication(…)` for all tables"

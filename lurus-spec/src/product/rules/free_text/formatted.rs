@@ -37,9 +37,13 @@ fn check(view: &View<'_>, report: &mut Report) {
 
     for (component, typed) in super::texts(view) {
         let (text, place, name) = (typed.text(), &typed.place, name_of(component));
-        let placeholder = placeholder(&text, &endpoints, &secrets);
+        let after = |mark| text.split(mark).skip(1);
+        // No URL has a space in its host.
+        let placeholder = placeholder(&text, &endpoints, &secrets)
+            .or_else(|| endpoint_name(after("://"), &endpoints));
         let guess = || {
-            endpoint_name(&typed, &text, &endpoints)
+            let whole = typed.variable().map(|_| &*text);
+            endpoint_name(after("@").chain(whole), &endpoints)
                 .or_else(|| secret_name(component, &typed, &text, &secrets))
         };
         let Some(words) = placeholder.or_else(guess) else {
@@ -47,7 +51,8 @@ fn check(view: &View<'_>, report: &mut Report) {
         };
         // A team's own component may print a real value in its settings.
         let is_built_in = BUILT_IN.iter().any(|it| it.manual.kind == component.kind());
-        let finding = match placeholder.is_some() && is_built_in {
+        let is_text = is_built_in || !matches!(place, TextPlace::Option(_));
+        let finding = match placeholder.is_some() && is_text {
             true => FORMATTED.error(format!(
                 "{place} of `{name}` has a value formatted into text"
             )),
@@ -106,10 +111,10 @@ fn placeholder<'t>(text: &'t str, endpoints: &[String], secrets: &[&str]) -> Opt
 }
 
 /// `api http`, which is how `api.http()` prints, where an address belongs.
-fn endpoint_name<'e>(typed: &FreeText, text: &str, endpoints: &'e [String]) -> Option<&'e str> {
-    let after = |mark| text.split(mark).skip(1);
-    let whole = typed.variable().map(|_| text);
-    let mut starts = after("://").chain(after("@")).chain(whole);
+fn endpoint_name<'e, 't>(
+    mut starts: impl Iterator<Item = &'t str>,
+    endpoints: &'e [String],
+) -> Option<&'e str> {
     let found = starts.find_map(|start| {
         let address = start.split(['/', '"', '\n']).next()?;
         endpoints.iter().find(|known| *known == address)
