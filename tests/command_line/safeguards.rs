@@ -217,8 +217,12 @@ impl Rig {
                 refuses((is_planned, said.clone())) && (!has_flag || refuses(plan("--anyway")))
             }
             Anyway(name) => {
-                let advises = !is_planned && said.contains("`--anyway`");
-                let (is_planned, waived) = plan("--anyway");
+                let advises = !is_planned && said.contains(&format!("`--anyway={name}`"));
+                // The advice is enough.
+                let advised = said
+                    .split('`')
+                    .filter(|words| words.starts_with("--anyway="));
+                let (is_planned, waived) = plan(&Vec::from_iter(advised).join(" "));
                 said += &waived;
                 advises && is_planned && waived.contains(&format!("`--anyway` waives {name}: "))
             }

@@ -1,5 +1,6 @@
 //! Confirms, locks, journals and runs. The [`Runner`] takes only plans that have passed the [checker](crate::check).
 
+mod anyway;
 mod consent;
 #[cfg(test)]
 mod faults;
@@ -13,6 +14,7 @@ mod script;
 pub(crate) mod session;
 mod stage;
 
+pub(crate) use self::anyway::Anyway;
 pub(crate) use self::consent::Consent;
 pub(crate) use self::operation::{Operation, Phase};
 pub(crate) use self::session::Runner;

@@ -17,7 +17,7 @@ checkout_behind() {
     git -C "$work" switch --quiet --detach HEAD~
     (
         export STORE_IMAGE=$first_store
-        refuses "git pull" lurus rollout shop --yes --anyway
+        refuses "git pull" lurus rollout shop --yes --anyway=uncommitted-files
         says "store 2 → 1" lurus rollout shop --roll-back --plan
     ) || status=$?
     git -C "$work" switch --quiet -

@@ -69,7 +69,7 @@ wrong_modes() {
 
     on staging sh -ec "chmod -R go= $folder/config/cache-1; docker restart lurus-$cluster-cache-1-1"
     eventually on staging sh -c 'docker ps --quiet --filter status=restarting | grep .'
-    rolled_out --anyway
+    rolled_out --anyway=unhealthy-member,health-check,outage,unknown-primary
     says "nothing to do" lurus rollout $cluster
 }
 
@@ -103,7 +103,7 @@ pushed_image() {
     says "@$digest" "${inspect[@]}" '{{.Config.Image}}'
     says "before the pin" "${sql[@]}" 'TABLE kept' </dev/null
     says "nothing to do" lurus rollout $cluster
-    lurus restart $cluster pg-1 --on hosts --yes --anyway
+    lurus restart $cluster pg-1 --on hosts --yes --anyway=unhealthy-member,health-check,outage,unknown-primary,failed-switchover
     eventually lurus status $cluster --on hosts
 }
 

@@ -136,12 +136,12 @@ guards() {
     start_client
     installed=$(on node-2 cat $release)
     on node-2 sh -c "echo v1.99.1+k3s1 >$release"
-    refuses "node-2 runs K3S v1.99.1+k3s1" "${rollout[@]}" --yes --anyway
+    refuses "node-2 runs K3S v1.99.1+k3s1" "${rollout[@]}" --yes --anyway=manual-step,host-down,outage
     on node-2 sh -c "echo $installed >$release"
 
     # An older checkout, which does not know a store yet.
     describe WITHOUT_NATS=yes GEN_OPTIONS=--allow-danger=pods
-    refuses "nats has data" "${rollout[@]}" --yes --anyway
+    refuses "nats has data" "${rollout[@]}" --yes --anyway=manual-step,host-down,outage
     describe WITHOUT_NATS=
     describe GEN_OPTIONS=
 

@@ -30,7 +30,7 @@ fn a_rollout_deploys_a_third_party_value_and_never_an_older_one() {
     // Also if the host has not recorded its commit.
     first
         .run(
-            "rm -rf ~/host/shop.state/*; xtask rollout shop --yes --anyway",
+            "rm -rf ~/host/shop.state/*; xtask rollout shop --yes --anyway=uncommitted-files",
             1,
         )
         .says("other values of MAIL_TOKEN");

@@ -40,7 +40,10 @@ fn a_deleted_ca_is_not_replaced() {
 fn a_value_goes_back_only_on_purpose() {
     let first = Laptop::first();
     first.ok("echo token-2 | xtask secrets set shop MAIL_TOKEN; commit; git revert --no-edit HEAD; git clean -fdxq");
-    for command in ["xtask check", "xtask rollout shop --yes --anyway"] {
+    for command in [
+        "xtask check",
+        "xtask rollout shop --yes --anyway=uncommitted-files",
+    ] {
         first
             .refuses(command, 1)
             .says("MAIL_TOKEN lacks the change of");

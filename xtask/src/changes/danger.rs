@@ -114,7 +114,7 @@ impl Obstacle {
 impl fmt::Display for Obstacle {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let what = match self {
-            Self::Manual(_) => "this needs manual steps, and then `rollout --anyway`",
+            Self::Manual(_) => "this needs manual steps, and then `rollout --anyway=manual-step`",
             Self::Impossible(_) => "`rollout` refuses this even if it is allowed",
         };
         write!(f, "{what}: {}", self.steps())

@@ -34,8 +34,24 @@ pub(crate) enum Risk {
 }
 
 impl Risk {
-    /// What the plan calls it.
-    fn name(self) -> &'static str {
+    /// Those that `--anyway` can waive.
+    pub(crate) const WAIVABLE: [Self; 12] = [
+        Self::Outage,
+        Self::HostDown,
+        Self::Unhealthy,
+        Self::SkippedCheck,
+        Self::FailedSwitchover,
+        Self::UnknownPrimary,
+        Self::RunningTask,
+        Self::ManualStep,
+        Self::ClosedPort,
+        Self::MissingAddress,
+        Self::MixedArchitectures,
+        Self::Uncommitted,
+    ];
+
+    /// What the plan and `--anyway` call it.
+    pub(crate) fn name(self) -> &'static str {
         match self {
             Self::DataLoss => "data-loss",
             Self::Unreachable => "unreachable",
@@ -60,22 +76,8 @@ impl Risk {
         }
     }
 
-    fn yields_to_anyway(self) -> bool {
-        match self {
-            Self::DataLoss | Self::Unreachable | Self::Held(_) | Self::EmptyStore => false,
-            Self::Outage
-            | Self::HostDown
-            | Self::Unhealthy
-            | Self::SkippedCheck
-            | Self::FailedSwitchover
-            | Self::UnknownPrimary
-            | Self::RunningTask
-            | Self::ManualStep
-            | Self::ClosedPort
-            | Self::MissingAddress
-            | Self::MixedArchitectures
-            | Self::Uncommitted => true,
-        }
+    fn index(self) -> Option<usize> {
+        Self::WAIVABLE.iter().position(|other| *other == self)
     }
 }
 
@@ -99,7 +101,12 @@ impl Refusal {
 
 impl fmt::Display for Refusal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}: {}", self.fact, self.advice)
+        let named = format!("`--anyway={}`", self.risk.name());
+        let advice = match self.risk.index() {
+            Some(_) => &self.advice.replace(FLAG, &named),
+            None => &self.advice,
+        };
+        write!(f, "{}: {advice}", self.fact)
     }
 }
 
@@ -167,7 +174,8 @@ impl Exception {
 /// The risks that one command may take. By default there are none.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Waivers {
-    anyway: bool,
+    /// For each of [`Risk::WAIVABLE`].
+    anyway: [bool; Risk::WAIVABLE.len()],
     exception: Option<Exception>,
 }
 
@@ -178,12 +186,17 @@ impl From<Exception> for Waivers {
 }
 
 impl Waivers {
-    /// Those of a command line, with or without `--anyway`.
-    pub(crate) fn of(anyway: bool) -> Self {
+    /// Those that the operator has named.
+    pub(crate) fn named(risks: &[Risk]) -> Self {
         Self {
-            anyway,
+            anyway: Risk::WAIVABLE.map(|risk| risks.contains(&risk)),
             exception: None,
         }
+    }
+
+    /// Those of a command line, with or without a bare `--anyway`.
+    pub(crate) fn of(anyway: bool) -> Self {
+        Self::named(if anyway { &Risk::WAIVABLE } else { &[] })
     }
 
     pub(crate) fn and(self, exception: impl Into<Option<Exception>>) -> Self {
@@ -238,7 +251,7 @@ impl Waivers {
     fn granted_by(self, risk: Risk) -> Option<&'static str> {
         let own = self.exception.map(Exception::risks);
         let own = own.filter(|(_, risks)| risks.contains(&risk));
-        let flag = (self.anyway && risk.yields_to_anyway()).then_some(FLAG);
+        let flag = risk.index().filter(|at| self.anyway[*at]).map(|_| FLAG);
         own.map(|(by, _)| by).or(flag)
     }
 }

@@ -3,11 +3,12 @@
 use clap::{ArgGroup, Args};
 use lurus_spec::check::{check, loss};
 
+use crate::check::Waivers;
 use crate::operations::members::{Running, Where};
 use crate::plan::in_place::InPlace;
 use crate::repo::description;
 use crate::repo::workspace::Workspace;
-use crate::run::Consent;
+use crate::run::{Anyway, Consent};
 use crate::system::outcome::{Failure, Verdict};
 use crate::system::target::On;
 use crate::system::terminal::print;
@@ -39,9 +40,8 @@ pub(crate) struct Reboot {
     /// Install the updates of each host with apt, while it is out of service
     #[arg(long)]
     update: bool,
-    /// Begin although the cluster is not healthy, and go on if a switchover fails
-    #[arg(long)]
-    anyway: bool,
+    #[command(flatten)]
+    anyway: Anyway,
     #[command(flatten)]
     consent: Consent,
 }
@@ -61,18 +61,18 @@ pub(crate) struct Service {
     /// The host
     host: String,
     /// Put the host back into service
-    #[arg(long)]
+    #[arg(long, conflicts_with = "anyway")]
     end: bool,
-    /// Begin although the cluster is not healthy, and go on if a switchover fails
-    #[arg(long, conflicts_with = "end")]
-    anyway: bool,
+    #[command(flatten)]
+    anyway: Anyway,
     #[command(flatten)]
     consent: Consent,
 }
 
 pub(crate) fn reboot(workspace: &Workspace, arguments: &Reboot) -> Result<Verdict, Failure> {
     let cluster = Running::open(workspace, &arguments.place)?;
-    let observed = observe(workspace, &cluster, arguments.anyway, true)?;
+    let waivers = arguments.anyway.waivers(arguments.consent.yes);
+    let observed = observe(workspace, &cluster, waivers, true)?;
     let mut chosen = observed.named(&arguments.hosts)?;
     chosen.extend(observed.hosts.iter().filter(|host| {
         let is_needed = host.needs_reboot || host.booted_since_mark.is_some();
@@ -99,7 +99,8 @@ pub(crate) fn reboot(workspace: &Workspace, arguments: &Reboot) -> Result<Verdic
 
 pub(crate) fn maintenance(workspace: &Workspace, arguments: &Service) -> Result<Verdict, Failure> {
     let cluster = Running::open(workspace, &arguments.place)?;
-    let observed = observe(workspace, &cluster, arguments.anyway, !arguments.end)?;
+    let waivers = arguments.anyway.waivers(arguments.consent.yes);
+    let observed = observe(workspace, &cluster, waivers, !arguments.end)?;
     let host = observed.named(std::slice::from_ref(&arguments.host))?[0];
     let (checked, done) = match arguments.end {
         true => (observed.end_maintenance(host)?, "back in service"),
@@ -115,7 +116,7 @@ pub(crate) fn maintenance(workspace: &Workspace, arguments: &Service) -> Result<
 fn observe<'c>(
     workspace: &Workspace,
     cluster: &'c Running,
-    anyway: bool,
+    waivers: Waivers,
     needs_roles: bool,
 ) -> Result<InPlace<'c>, Failure> {
     let (plan, name) = (&cluster.plan, cluster.plan.folder.as_str());
@@ -124,7 +125,7 @@ fn observe<'c>(
             "a local cluster has no hosts: use `--on hosts` or `--on k3s`".to_owned(),
         ));
     }
-    let mut observed = cluster.observe(anyway, |group, _| needs_roles || group.leads.is_none())?;
+    let mut observed = cluster.observe(waivers, |group, _| needs_roles || group.leads.is_none())?;
     let clusters = description::clusters(workspace, Some(name))?;
     let checked = check(&clusters[0]).map_err(|_| Failure::Refused)?;
     let outages = loss::outages(&checked);

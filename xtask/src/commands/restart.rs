@@ -5,7 +5,7 @@ use lurus_spec::plan::Kind;
 
 use crate::operations::members::{Running, Where, named};
 use crate::repo::workspace::Workspace;
-use crate::run::Consent;
+use crate::run::{Anyway, Consent};
 use crate::system::outcome::{Failure, Verdict};
 use crate::system::target::On;
 use crate::system::terminal::{WARNING, eprint};
@@ -25,16 +25,16 @@ pub(crate) struct Arguments {
     /// Components or members
     #[arg(required = true, value_name = "NAME")]
     names: Vec<String>,
-    /// Restart although the component is not healthy: skip its check, and go on if a switchover fails
-    #[arg(long)]
-    anyway: bool,
+    #[command(flatten)]
+    anyway: Anyway,
     #[command(flatten)]
     consent: Consent,
 }
 
 pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdict, Failure> {
     let cluster = Running::open(workspace, &arguments.place)?;
-    let (plan, anyway) = (&cluster.plan, arguments.anyway);
+    let plan = &cluster.plan;
+    let waivers = arguments.anyway.waivers(arguments.consent.yes);
     let mut names = Vec::new();
     for name in &arguments.names {
         let mut members = named(plan, name)?;
@@ -46,7 +46,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         }
         names.extend(members.iter().map(|(_, member)| &member.name));
     }
-    let observed = cluster.observe(anyway, |_, one| names.contains(&&one.name))?;
+    let observed = cluster.observe(waivers, |_, one| names.contains(&&one.name))?;
     let checked = observed.restart(&names)?;
     for (host, why) in observed.silent.iter().filter(|_| cluster.on == On::Hosts) {
         eprint(&format!(

@@ -5,7 +5,6 @@ use clap::Args;
 use lurus_spec::literal::HostName;
 
 use crate::backend::shell::Shell;
-use crate::check::Waivers;
 use crate::observe::outside;
 use crate::operations::rollout::{
     Extent, Options, Pass, Rollout, local, name_waivers, saved_images, uncommitted_files,
@@ -13,7 +12,7 @@ use crate::operations::rollout::{
 use crate::repo::commit::Checkout;
 use crate::repo::description::{self, Warnings};
 use crate::repo::workspace::Workspace;
-use crate::run::Consent;
+use crate::run::{Anyway, Consent};
 use crate::system::outcome::{Failure, Verdict};
 use crate::system::target::On;
 use crate::system::terminal::print;
@@ -60,10 +59,8 @@ pub(crate) struct Arguments {
     /// How long an instance of a service may take to pass its readiness check [default: 180]
     #[arg(long, value_name = "SECONDS")]
     patience: Option<u64>,
-    /// Proceed even if members are unhealthy, manual steps are left, ports of other programs would be closed, a store would restart
-    /// while a host is down, or `generated/` is not committed. The plan lists each refusal that this overrides
-    #[arg(long)]
-    anyway: bool,
+    #[command(flatten)]
+    anyway: Anyway,
     /// Deploy this checkout although it lacks the commit that the hosts run, and so undo that commit's changes
     #[arg(long)]
     roll_back: bool,
@@ -94,7 +91,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     }
     let description = description::compiled(workspace, Some(cluster), Warnings::Hidden)?;
     description.must_be_fresh(workspace)?;
-    let waivers = Waivers::of(*anyway);
+    let waivers = anyway.waivers(consent.yes);
     name_waivers(&waivers.decide(uncommitted_files(workspace, cluster)?)?)?;
     let root = workspace.runbook_root("rollout")?;
     let options = Options {

@@ -80,7 +80,7 @@ fn run_rotate(workspace: &Workspace, arguments: &Rotate) -> Result<Verdict, Fail
             .unwrap_or(On::Hosts),
         Outage {
             without: &arguments.without,
-            anyway: arguments.anyway,
+            waivers: arguments.anyway.waivers(arguments.yes),
         },
         &Consent::new(arguments.plan, arguments.yes),
     )

@@ -3,6 +3,7 @@
 use clap::Args;
 
 use crate::backend::members;
+use crate::check::Waivers;
 use crate::operations::members::{Running, Where, named};
 use crate::plan::in_place::Toggle;
 use crate::repo::workspace::Workspace;
@@ -52,7 +53,7 @@ fn run(
             )));
         }
     }
-    let observed = cluster.observe(false, |_, _| false)?;
+    let observed = cluster.observe(Waivers::default(), |_, _| false)?;
     let checked = observed
         .toggle(&members, step)
         .map_err(|failure| match failure {

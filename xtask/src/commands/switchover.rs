@@ -3,6 +3,7 @@
 use clap::Args;
 use lurus_spec::plan::Plan;
 
+use crate::check::Waivers;
 use crate::check::primaries::among;
 use crate::observe::hosts::Observed;
 use crate::observe::{Observer, Question};
@@ -49,7 +50,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     if members[0].0.switchover.is_none() {
         return Err(no_switchover(component));
     }
-    let mut observed = cluster.observe(false, |_, _| false)?;
+    let mut observed = cluster.observe(Waivers::default(), |_, _| false)?;
     // A replica that is down does not stand in the way.
     let primaries = || {
         let mut answers = Observed::default();

@@ -81,7 +81,7 @@ impl Running {
     /// Asks the hosts what runs, and these members for their roles.
     pub(crate) fn observe(
         &self,
-        anyway: bool,
+        waivers: Waivers,
         is_meant: impl Fn(&Workload, &Member) -> bool,
     ) -> Result<InPlace<'_>, Failure> {
         let (plan, on, shell) = (&self.plan, self.on, &self.deploy_shell());
@@ -100,7 +100,7 @@ impl Running {
             questions.extend(Question::alerts(plan, is_known));
         }
         observer.ask(&mut observed, &questions);
-        InPlace::of(plan, on, &observed, Waivers::of(anyway))
+        InPlace::of(plan, on, &observed, waivers)
     }
 
     /// Shows the stages, asks, and runs them while the hosts are locked. `words` are the command, what is printed at the end, and

@@ -17,6 +17,7 @@ use crate::backend::docker::must_answer;
 use crate::backend::runtime::Ask;
 use crate::backend::shell::Shell;
 use crate::check::CheckedPlan;
+use crate::check::Waivers;
 use crate::observe::missed::must_be_hosts;
 use crate::plan::rotation::certificates::Phase;
 use crate::repo::commit::Checkout;
@@ -35,8 +36,7 @@ use crate::system::terminal::{WARNING, eprint};
 pub(crate) struct Outage<'a> {
     /// The hosts that are down.
     pub(crate) without: &'a [String],
-    /// Whether a store may lose its majority while a member restarts.
-    pub(crate) anyway: bool,
+    pub(crate) waivers: Waivers,
 }
 
 /// Gives these secrets of a cluster new values, or all but the applications' keys if none is named. With `tls`, it replaces certificates instead.

@@ -50,7 +50,7 @@ impl<'p> Planner<'p> {
         on: On,
         seen: Situation,
         has_begun: bool,
-        anyway: bool,
+        waivers: Waivers,
     ) -> Self {
         let mut state = State::new(plan, &seen.states, &seen.unready, &seen.leaders);
         (state.holds, state.alerts) = (seen.holds.clone(), seen.alerts.clone());
@@ -66,7 +66,7 @@ impl<'p> Planner<'p> {
             state,
             seen,
             has_begun,
-            waivers: Waivers::of(anyway).and(exception),
+            waivers: waivers.and(exception),
             restarted: BTreeSet::new(),
             warnings: Vec::new(),
         }

@@ -44,7 +44,7 @@ fn needs_one_of(plan: &Plan, name: &str, other: &str, what: &str) {
     assert_eq!(restart(plan, other, other, false).unwrap(), "");
     let refusal = restart(plan, name, other, false).unwrap_err();
     assert!(
-        refusal.contains(what) && refusal.contains("`--anyway`"),
+        refusal.contains(what) && refusal.contains("`--anyway="),
         "{refusal}"
     );
     assert!(restart(plan, name, other, true).unwrap().contains(what));

@@ -3,6 +3,7 @@
 use clap::{Args, Subcommand};
 
 use super::team;
+use crate::run::Anyway;
 use crate::system::target::On;
 
 /// Create a cluster's missing secrets, share them with a team, fetch them from its hosts, or rotate them
@@ -130,9 +131,8 @@ pub(super) struct Rotate {
     /// Leave out a host that is down; the next rollout catches it up. May be repeated
     #[arg(long, value_name = "HOST")]
     pub(super) without: Vec<String>,
-    /// Accept an outage, as when a store restarts while one of its members is down
-    #[arg(long)]
-    pub(super) anyway: bool,
+    #[command(flatten)]
+    pub(super) anyway: Anyway,
     /// Show the steps, and change nothing
     #[arg(long)]
     pub(super) plan: bool,

@@ -219,7 +219,7 @@ impl Operation for Passes<'_> {
         if self.on != On::Local && matches!(stage.steps[0].action, Action::Healthy(_)) {
             failure = failure.then(
                 "if a store has failed its check before any of its members restarted, \
-                 and this rollout is the fix, add `--anyway`",
+                 and this rollout is the fix, add `--anyway=health-check`",
             );
         }
         Err(failure.then(&self.target.advice()))

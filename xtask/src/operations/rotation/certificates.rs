@@ -42,7 +42,7 @@ pub(super) fn rotate(
         .filter(|_| !certificates.is_broken);
     let due = Vec::from_iter(rounds.flat_map(|round| certificates.due(round, &seen)));
     rotation.ask_members(&mut seen, &due, true)?;
-    let mut preview = certificates.planner(seen, rotation.outage.anyway);
+    let mut preview = certificates.planner(seen, rotation.outage.waivers);
     let (planner, mut phases, mut overview) = (preview.confirmed(), Vec::new(), String::new());
     for rounds in certificates
         .rounds

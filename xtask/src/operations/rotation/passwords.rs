@@ -69,7 +69,7 @@ impl<'a> Run<'a> {
         let rounds = &passwords.rounds;
         let due = Vec::from_iter(rounds.iter().flat_map(|round| passwords.due(round, &seen)));
         rotation.ask_members(&mut seen, &due, true)?;
-        let mut preview = Planner::new(plan, on, seen, has_begun, rotation.outage.anyway);
+        let mut preview = Planner::new(plan, on, seen, has_begun, rotation.outage.waivers);
         let (planner, mut phases) = (preview.confirmed(), Vec::new());
         let mut overview = String::from_iter(passwords.changes.iter().map(Change::text));
         overview += &format!("{HEADING}{}{HEADING:#} needs these steps\n", plan.folder);

@@ -10,6 +10,7 @@ use lurus_spec::plan::Kind;
 use super::*;
 use crate::Spec;
 use crate::backend::shell::FUNCTIONS;
+use crate::check::Waivers;
 use crate::fixture::template::{TEMPLATE, assert_commands, assert_plan, shell};
 use crate::run::Operation as _;
 use crate::run::session::listing;
@@ -69,7 +70,7 @@ fn stages(down: &[String], work: impl FnOnce(&mut Rotation<'_>)) -> Vec<Stage> {
         on: On::Hosts,
         outage: Outage {
             without: down,
-            anyway: false,
+            waivers: Waivers::default(),
         },
         shell: &shell,
         ask: &|line| Ok(state(workspace, line)),
@@ -114,12 +115,12 @@ fn a_new_ca() {
 fn with_a_host_down_outages_are_shown_and_a_new_ca_needs_consent_unless_it_has_begun() {
     let stages = stages(&["node-2".to_owned()], |rotation| {
         // Commits wait while the last standby restarts.
-        rotation.outage.anyway = true;
+        rotation.outage.waivers = Waivers::of(true);
         let shown = passwords::prepare(rotation, &[])
             .unwrap()
             .overview()
             .unwrap();
-        rotation.outage.anyway = false;
+        rotation.outage.waivers = Waivers::of(false);
         let shown = anstream::adapter::strip_str(&shown).to_string();
         let notes = shown.lines().map(str::trim);
         let notes = notes.filter(|line| {
@@ -140,10 +141,10 @@ fn with_a_host_down_outages_are_shown_and_a_new_ca_needs_consent_unless_it_has_b
         // New certificates only need reloads.
         plan(rotation, Phase::Renew).unwrap();
 
-        rotation.outage.anyway = true;
+        rotation.outage.waivers = Waivers::of(true);
         plan(rotation, Phase::TrustBoth).unwrap();
 
-        rotation.outage.anyway = false;
+        rotation.outage.waivers = Waivers::of(false);
         let store = tls::Store::of(rotation.store.workspace, On::Hosts.target(), rotation.plan);
         store
             .prepare(Phase::TrustBoth, secrets::certificate::now())

@@ -147,7 +147,7 @@ impl Operator {
                     match self.follow(world, commit, ROLLOUT) {
                         Err(Stop::Refused(text))
                             if self.moves_majority
-                                && text.contains("accept the outage with `--anyway`") =>
+                                && text.contains("accept the outage with `--anyway=outage`") =>
                         {
                             self.follow(world, commit, &format!("{ROLLOUT} --anyway"))?;
                         }

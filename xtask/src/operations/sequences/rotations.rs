@@ -11,6 +11,7 @@ use lurus_spec::targets::hosts::Hosts;
 use super::commit::Commit;
 use super::world::World;
 use crate::check::CheckedPlan;
+use crate::check::Waivers;
 use crate::check::rotation::Situation;
 use crate::plan::rotation::certificates::{Certificates, Phase, Stored, Work};
 use crate::plan::rotation::passwords::Passwords;
@@ -120,7 +121,7 @@ impl Run {
                 {
                     without.push(host.clone());
                 }
-                (Err(Failure::Machine(why)), Some(_)) if !anyway && why.contains("`--anyway`") => {
+                (Err(Failure::Machine(why)), Some(_)) if !anyway && why.contains("`--anyway=") => {
                     anyway = true
                 }
                 (result, _) => break result?,
@@ -168,7 +169,13 @@ impl Run {
     fn passwords(&mut self, seen: Situation, anyway: bool) -> Result<Vec<String>, Failure> {
         let plan = self.commit.plan();
         let passwords = Passwords::new(plan, On::Hosts, &seen, self.state.changes.clone())?;
-        let mut planner = Planner::new(plan, On::Hosts, seen, passwords.has_begun(), anyway);
+        let mut planner = Planner::new(
+            plan,
+            On::Hosts,
+            seen,
+            passwords.has_begun(),
+            Waivers::of(anyway),
+        );
         self.state.changes.clone_from(&passwords.changes);
         for change in &mut self.state.changes {
             change.has_begun = true;
@@ -216,7 +223,8 @@ impl Run {
         let (plan, stored) = (self.commit.plan(), self.state.stored.clone());
         let holders = holders(&Hosts, plan);
         let certificates = Certificates::new(plan, On::Hosts, &holders, &seen, first, stored)?;
-        let (mut planner, mut ended) = (certificates.planner(seen, anyway), Vec::new());
+        let (mut planner, mut ended) =
+            (certificates.planner(seen, Waivers::of(anyway)), Vec::new());
         for rounds in certificates
             .rounds
             .chunk_by(|one, next| one.phase == next.phase)

@@ -15,6 +15,7 @@ use lurus_spec::targets::k3s::K3s;
 use super::{Planner, all_pass, command};
 use crate::backend::served;
 use crate::check::CheckedPlan;
+use crate::check::Waivers;
 use crate::check::rotation::{Situation, see_status};
 use crate::plan::canary::Canary;
 use crate::step::{Action, Reason, Stage, Step};
@@ -186,9 +187,9 @@ impl<'p> Certificates<'p> {
     }
 
     /// Broken certificates are an outage already, which only the restarts can end.
-    pub(crate) fn planner(&self, seen: Situation, anyway: bool) -> Planner<'p> {
+    pub(crate) fn planner(&self, seen: Situation, waivers: Waivers) -> Planner<'p> {
         let has_begun = self.stored.progress.is_some();
-        let planner = Planner::new(self.plan, self.on, seen, has_begun, anyway);
+        let planner = Planner::new(self.plan, self.on, seen, has_begun, waivers);
         match self.is_broken {
             true => planner.confirmed(),
             false => planner,

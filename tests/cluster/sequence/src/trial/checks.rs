@@ -238,7 +238,7 @@ impl Trial<'_> {
         let mut stages = killed.stages().filter(|stage| stage.number > 0);
         let has_begun = stages.any(|stage| !(is_restore && is_preparation(stage.title)));
         let line = match verb(&killed.line) {
-            Some("restore") => &format!("{ROLLOUT} --anyway"),
+            Some("restore") => &format!("{ROLLOUT} --anyway=outage,unhealthy-member"),
             Some("rotate") if !killed.line.contains(" --c") => ROLLOUT,
             Some("rollout" | "reboot") => STATUS,
             _ => return Ok(()),

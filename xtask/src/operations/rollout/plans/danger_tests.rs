@@ -369,7 +369,11 @@ fn a_downgrade_waits_for_its_manual_steps() {
     let values = ["quay.io/coreos/etcd:v3.6.5", "quay.io/coreos/etcd:v3.5.37!"];
     let repository = Repository::after("image etcd", &values);
     let plan = |anyway| repository.plan(&values[..1], values[1], anyway);
-    assert!(plan(false).unwrap_err().contains("`rollout --anyway`"));
+    assert!(
+        plan(false)
+            .unwrap_err()
+            .contains("`rollout --anyway=manual-step`")
+    );
     plan(true).unwrap();
 }
 
