@@ -112,7 +112,9 @@ fn a_host_gets_the_rules_and_the_names_of_a_url() {
         )
     };
     assert_eq!(
-        of(|(db, cache)| web().env("A", db.host()).env("B", cache.host())),
+        of(|(db, cache)| web()
+            .env("A", db.host() + ":" + db.port())
+            .env("B", cache.host() + ":" + cache.port())),
         of(|(db, cache)| web().env("A", db.dsn("app")).env("B", cache.url())),
     );
 }
@@ -146,7 +148,9 @@ fn only_an_optional_host_lets_the_store_fail() {
         let cluster = with_stores(Encryption::Off, service).survives(claim);
         !codes(&found(&cluster)).contains("L0204")
     };
-    assert!(!survives(|(_, cache)| web().env("A", cache.host())));
+    assert!(!survives(|(_, cache)| web()
+        .env("A", cache.host())
+        .env("B", cache.port())));
     assert!(survives(|(_, cache)| {
         web()
             .env("A", cache.host().optional())

@@ -103,6 +103,8 @@ fn every_kind_of_value_is_refused_as_text() {
         "Warning L1252",
         "`api http`",
     );
+    let url = format!("http://{}/v1", api.http());
+    finds(with(web().env("A", url)), "Error L1252", "`api http`");
     let mut cluster = empty();
     let key = cluster.key("cookies", Key::hex(64));
     cluster.add(web().env("COOKIE_SECRET", key.to_string()));
@@ -282,12 +284,8 @@ fn public_values_and_references_to_secrets_are_no_secrets() {
 #[test]
 fn an_address_has_a_host_and_a_port() {
     let host = || web().env("PGHOST", db().host());
-    finds(with(host()), "Warning L0420", "`.port()`");
-    finds(
-        with(host().env("PGPORT", 5432)),
-        "Warning L0420",
-        "`.port()`",
-    );
+    finds(with(host()), "Error L0420", "`.port()`");
+    finds(with(host().env("PGPORT", 5432)), "Error L0420", "`.port()`");
     finds(
         with(web().env("PGPORT", db().port())),
         "Warning L0420",

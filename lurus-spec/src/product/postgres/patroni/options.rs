@@ -59,8 +59,8 @@ macro_rules! with_elections {
             #[must_use]
             pub fn etcd(mut self, etcd: &EtcdRef) -> Self {
                 let new = Setting::new(etcd.clone(), Origin::caller());
-let help = "remove one";
-self.meta.set_once("etcd", &mut self.etcd, new, help);
+                let help = "remove one";
+                self.meta.set_once("etcd", &mut self.etcd, new, help);
                 self
             }
         }
