@@ -310,7 +310,6 @@ pub(in crate::product) fn retained_wal(
     sizes: &Sizes,
     meta: &Meta,
     parameters: &[Setting<ServerParameter>],
-    query_statistics: bool,
 ) -> Option<String> {
     let derived = derived(sizes, meta);
     let mut all = derived.iter().chain(parameters);
