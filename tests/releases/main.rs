@@ -13,3 +13,4 @@ mod moves;
 mod repository;
 mod secrets;
 mod timelines;
+mod yaml;
