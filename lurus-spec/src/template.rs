@@ -8,9 +8,6 @@
 //! Handlebars' strict mode refuses `{{typo}}` but lets `{{#if typo}}`, `{{#unless typo}}` and `{{#each typo}}…{{else}}` pass as false, so a
 //! test of every component calls [`check_against`] on its templates.
 
-mod outline;
-mod pieces;
-
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::{Arc, LazyLock, Mutex, PoisonError};
@@ -38,9 +35,7 @@ pub fn render<T: Serialize>(name: &str, template: &str, data: &T) -> String {
         Ok(data) => data,
         Err(error) => panic!("the data of template {name}: {error}"),
     };
-    let fill = |parsed: &Template| parsed.renders(&REGISTRY, &data, &mut RenderContext::new(None));
-    // Only a template that was parsed whole knows the line of a mistake.
-    match fill(&compiled(name, template)).or_else(|_| fill(&compile(name, template))) {
+    match compiled(name, template).renders(&REGISTRY, &data, &mut RenderContext::new(None)) {
         Ok(text) => text,
         Err(error) => panic!("template {name}: {error}"),
     }
@@ -56,11 +51,7 @@ fn compiled(name: &str, template: &str) -> Arc<Template> {
     match known.get(template) {
         Some(compiled) => Arc::clone(compiled),
         None => {
-            let parsed = outline::compile(template, |outline| pieces::compile(outline, 150));
-            let compiled = Arc::new(match parsed {
-                Some(parsed) => parsed,
-                None => compile(name, template),
-            });
+            let compiled = Arc::new(compile(name, template));
             known.insert(template.to_owned(), Arc::clone(&compiled));
             compiled
         }
