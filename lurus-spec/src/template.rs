@@ -3,14 +3,15 @@
 //! A template is next to its module and looks like the file that it produces. It only inserts final values. It may
 //! branch (`#if`, `#unless`), repeat (`#each`) and descend (`#with`), but never computes. What it says several times stands once at its
 //! top (`{{#*inline "name"}}`), and is put where `{{> name}}` is, with more values if they are named there: `{{> name asked=first}}`.
+//! Inside it, `../` stops at the data of that place.
 //! Handlebars fills it. Nothing is escaped here, because only checked newtypes reach a template. This module does not know any format.
 //!
 //! Handlebars' strict mode refuses `{{typo}}` but lets `{{#if typo}}`, `{{#unless typo}}` and `{{#each typo}}…{{else}}` pass as false, so a
 //! test of every component calls [`check_against`] on its templates.
 
 use std::collections::BTreeMap;
-use std::fmt;
 use std::sync::{Arc, LazyLock, Mutex, PoisonError};
+use std::{fmt, mem};
 
 use handlebars::template::{
     BlockParam, DecoratorTemplate, HelperTemplate, Parameter, TemplateElement,
@@ -205,6 +206,8 @@ struct Scope {
     base: Option<Vec<PathStep>>,
     /// Names that the block itself gives: `as |item index|`. A value of `None` is a loop variable.
     names: BTreeMap<String, Option<Vec<PathStep>>>,
+    /// The values that are named where a part is put: `{{> name asked=first}}`. They are fields of `base`.
+    arguments: BTreeMap<String, Option<Vec<PathStep>>>,
     /// Whether `@index` and its like exist.
     in_loop: bool,
 }
@@ -214,6 +217,7 @@ impl Scope {
         Scope {
             base: Some(Vec::new()),
             names: BTreeMap::new(),
+            arguments: BTreeMap::new(),
             in_loop: false,
         }
     }
@@ -274,17 +278,17 @@ impl<'t> Walk<'t> {
         let line = self.line;
         let given = BTreeMap::from_iter(&tag.hash);
         let given = given.into_iter();
-        let names = given.map(|(name, value)| (name.to_string(), self.parameter(value)));
-        let names = names.collect();
-        let outside = self.innermost();
-        let (base, in_loop) = (outside.base.clone(), outside.in_loop);
-        self.scopes.push(Scope {
-            base,
-            names,
-            in_loop,
-        });
+        let mut arguments = self.innermost().arguments.clone();
+        arguments.extend(given.map(|(name, value)| (name.to_string(), self.parameter(value))));
+        let scope = Scope {
+            base: self.innermost().base.clone(),
+            names: BTreeMap::new(),
+            arguments,
+            in_loop: self.innermost().in_loop,
+        };
+        let outside = mem::replace(&mut self.scopes, vec![scope]);
         self.template(template);
-        self.scopes.pop();
+        self.scopes = outside;
         self.parts.insert(name.to_owned(), template);
         self.line = line;
     }
@@ -353,6 +357,7 @@ impl<'t> Walk<'t> {
         Scope {
             base,
             names,
+            arguments: BTreeMap::new(),
             in_loop,
         }
     }
@@ -415,10 +420,9 @@ impl<'t> Walk<'t> {
             };
         }
         let given = names.peek().and_then(|name| {
-            self.scopes
-                .iter()
-                .rev()
-                .find_map(|scope| scope.names.get(name))
+            let mut blocks = self.scopes.iter().rev();
+            let of_block = blocks.find_map(|scope| scope.names.get(name));
+            of_block.filter(|_| up == 0).or(scope.arguments.get(name))
         });
         let mut path = match given {
             _ if from_root => Vec::new(),

@@ -306,18 +306,22 @@ fn a_field_may_be_called_as_a_helper_is() {
 
 #[test]
 fn a_part_reads_the_data_of_each_place_where_it_is_put() {
-    let part = r#"{{#*inline "at"}}{{#each ports}}{{to.host}}:{{this}} of {{@root.port}}; {{/each}}{{/inline}}"#;
+    let part = r#"{{#*inline "at"}}{{#each ports}}{{../to.host}}:{{this}} of {{@root.port}}; {{/each}}{{/inline}}"#;
     let text = format!("{part}{{{{#each peers}}}}{{{{> at to=this}}}}{{{{/each}}}}");
     check(&text, &[]);
     let all = "a<b>:1 of 6379; b:2 of 6379; b:3 of 6379; ";
     assert_eq!(render("parts", &text, &example()), all);
     check(
         &text.replace("to.host", "to.hots"),
-        &["line 1: `to.hots`: .peers[] has no field `hots`, only host, ports"],
+        &["line 1: `../to.hots`: .peers[] has no field `hots`, only host, ports"],
     );
     check(
-        &text.replace("to=this", ""),
+        &text.replace("../to", "to"),
         &["line 1: `to.host`: .peers[].ports[] is 1 in the example, with nothing inside"],
+    );
+    check(
+        &text.replace("@root.port", "../../port"),
+        &["line 1: `../../port`: it leads out of the data"],
     );
     // It cannot contain itself.
     let itself = r#"{{#*inline "a"}}{{> a}}{{/inline}}{{> a}}"#;
