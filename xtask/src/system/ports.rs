@@ -8,7 +8,7 @@ use fs_err as fs;
 use lurus_spec::plan::{Plan, Platform as _};
 use lurus_spec::targets::local::Local;
 use lurus_spec::targets::local::machine::{PORT_OFFSET, PORT_PREFIX};
-use lurus_spec::text_file::{Dialect, variables};
+use lurus_spec::text_file::{self, Dialect};
 
 use crate::system::outcome::Failure;
 
@@ -18,7 +18,8 @@ pub(crate) fn offset(folder: &Utf8Path, plan: &Plan) -> Result<u16, Failure> {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(0),
         read => read?,
     };
-    let mut all = variables(&store, Dialect::Verbatim).filter_map(|(_, variable)| variable);
+    let mut all =
+        text_file::variables(&store, Dialect::Verbatim).filter_map(|(_, variable)| variable);
     let text = all.find_map(|(name, value)| (name == PORT_OFFSET).then_some(value));
     let Some(text) = text.filter(|text| !text.is_empty()) else {
         return Ok(0);
