@@ -7,8 +7,8 @@ use std::collections::BTreeSet;
 use crate::component::{Check, Lowering, Rule, SecretDeclaration, View, is_since};
 use crate::literal::{Duration, Name, SecretName};
 use crate::model::Meta;
-use crate::plan::{Body, ConfigFile, Cost, Health, Rotation, RotationStep, Symbol, Tls};
-use crate::product::alertmanager::{Alertmanager, WEB};
+use crate::plan::{Body, ConfigFile, Cost, Handshake, Health, Rotation, RotationStep, Symbol, Tls};
+use crate::product::alertmanager::{Alertmanager, CLUSTER, WEB};
 use crate::report::Report;
 use crate::words::Words;
 use crate::yaml::{map, seq};
@@ -90,7 +90,7 @@ pub(super) fn certificate(name: &Name) -> Tls {
     if let Some(serves) = &mut tls.serves {
         serves.names.push(gossip_name(name));
     }
-    tls
+    tls.also_on(CLUSTER, Handshake::Direct)
 }
 
 /// The files beside `alertmanager.yml`.

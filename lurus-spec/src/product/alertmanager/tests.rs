@@ -333,3 +333,10 @@ fn the_heartbeat_goes_only_to_its_monitor_which_gets_nothing_else() {
         false
     );
 }
+
+#[test]
+fn a_renewal_verifies_the_certificate_of_gossip() {
+    let tls = super::login::certificate(&crate::plan::checked("alertmanager"));
+    let direct = (super::CLUSTER.into(), crate::plan::Handshake::Direct);
+    assert_eq!(tls.serves.unwrap().other_ports, [direct]);
+}
