@@ -12,9 +12,7 @@ allow_skip '^starts: .*\(it needs (grafana|(pgbouncer|nginx|edge)-exporter)-[0-9
 allow_skip '^(hosts|partial): the check of .* images are not available\)' "the missing images are listed with this step"
 allow_skip ': metrics of clickhouse-1 |\(it needs clickhouse-1\)|^hosts: clickhouse-1 \(its ports' "the prepared ClickHouse is too old to have metrics"
 allow_skip ': metrics of new-api-1 |^hosts: new-api-1 \(its ports' "the prepared new-api has no first user to set up"
-allow_skip '^starts: case consul-tls ' "the prepared Consul 1.8 does not know the setting tls"
 allow_skip '^minimal: .*\(mocks answer' "neither Debian nor conda-forge has them"
-skipped_starts=(--skip consul-tls)
 if grep -q clickhouse-1 "generated/$cluster/local/clients.json"; then unseen=(--unseen clickhouse-1 --unseen new-api-1); fi
 
 # The images of the clusters, of the tests' own, of a new repository and of the last release. 0.5.0 has PostgreSQL on Debian 12.
@@ -45,6 +43,7 @@ make_all_images() {
     based | xargs .ci/bases/make $released_nats
     wait $! || true
     with_owner
+    with_tls_section
     without_fsync
     .ci/bases/make "$(sed -n 's/^redis = "\(.*\)"/\1/p' spec/images.toml)"
     docker image inspect "$image" >/dev/null
@@ -55,6 +54,14 @@ with_owner() {
     docker build --quiet --tag "$(sed -n 's/^new-api = "\(.*\)"/\1/p' spec/images.toml)" - <<'END'
 FROM calciumion/new-api:latest
 RUN mkdir -p /usr/local/bin && printf '%s\n' '#!/bin/sh' 'case $* in */api/setup) echo status.:true ;; *) exec busybox wget "$@" ;; esac' >/usr/local/bin/wget && chmod +x /usr/local/bin/wget
+END
+}
+
+# The prepared Consul is older than its tag.
+with_tls_section() {
+    docker build --quiet --tag "$(sed -n 's/^consul = "\(.*\)"/\1/p' spec/images.toml)" --file - .ci/bases <<'END'
+FROM hashicorp/consul:1.17
+COPY consul.sh /usr/local/bin/consul
 END
 }
 
@@ -76,12 +83,6 @@ export_images() {
     local exporter
     exporter=hosts-only/$(sed -n 's/^nginx-exporter = "\(.*\)"/\1/p' xtask/lurus/template/spec/images.toml)
     if docker image inspect "$exporter" >/dev/null 2>&1; then export NGINX_EXPORTER_IMAGE=$exporter; fi
-}
-
-# The prepared Consul needs the TLS settings of its true version.
-choose_consul() {
-    export CONSUL_IMAGE=hashicorp/consul:1.8.7
-    docker tag "$(sed -n 's/^consul = "\(.*\)"/\1/p' spec/images.toml)" $CONSUL_IMAGE
 }
 
 restart_engine() {

@@ -112,8 +112,7 @@ pub(crate) fn describe(mut cluster: Cluster, layout: &Layout<'_>) -> Cluster {
     cluster
         .book(Language::English)
         .book(Language::Chinese)
-        // Only the site's hosts and operators are on these networks, so members use plaintext.
-        // For TLS to every store, add `.encryption(Encryption::Required)` here.
+        // Only the site's hosts and operators are on these networks, so requests to services and metrics may be plaintext.
         .trusts(layout.app_network)
         .trusts(layout.data_network)
         .trusts(layout.monitoring_network)
@@ -286,7 +285,7 @@ fn applications(cluster: &mut Cluster, layout: &Layout<'_>, data: &Data) -> Appl
             .env("REDIS_PASSWORD", data.redis.password())
             .env("REDIS_TLS", data.redis.tls())
             .env("NATS_URL", data.nats.url())
-            // With TLS, the CA of all stores. Go trusts it in addition to the public ones in /etc/ssl/certs.
+            // The CA of all stores. Go trusts it in addition to the public ones in /etc/ssl/certs.
             .env("SSL_CERT_FILE", data.nats.ca_file())
             .readiness(Check::http("/health"))
             .liveness(Check::tcp())

@@ -9,7 +9,8 @@ use crate::component::{
 use crate::file_tree::TreePath;
 use crate::literal::{DiskKind, Duration, Literal, Port, Size};
 use crate::model::{
-    Host, HostRef, ImagePin, Inventory, Meta, Network, NetworkRef, Setting, TargetFeature,
+    Encryption, Host, HostRef, ImagePin, Inventory, Meta, Network, NetworkRef, Setting,
+    TargetFeature,
 };
 use crate::plan::{Ask, Plan, Probe, Resources, Workload};
 use crate::record::Record;
@@ -38,12 +39,13 @@ pub(crate) const DATA: NetworkRef = NetworkRef::new("data");
 /// Another network of the same hosts.
 pub(crate) const APP: NetworkRef = NetworkRef::new("app");
 
-/// A cluster without components.
+/// A plaintext cluster without components.
 #[track_caller]
 pub(crate) fn cluster() -> Cluster {
     on_one_engine(Cluster::new("test", inventory()).network(DATA))
         .trusts(APP)
         .trusts(DATA)
+        .encryption(Encryption::Off)
 }
 
 /// A cluster without components, on six hosts.
@@ -52,6 +54,7 @@ pub(crate) fn cluster_of_six() -> Cluster {
     on_one_engine(Cluster::new("test", six()).network(DATA))
         .trusts(APP)
         .trusts(DATA)
+        .encryption(Encryption::Off)
 }
 
 /// A cluster that does without several hosts where there is one.

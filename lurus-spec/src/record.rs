@@ -1,7 +1,7 @@
 //! The settings of a description, one per line, so that a change of files can be traced to its cause.
 //!
 //! In: a cluster description. Out: a text that is written and reviewed together with the generated files, and the
-//! changes between two such texts. It knows no product and no target. Options that are not set have no line. Source locations in
+//! changes between two such texts. It knows no product and no target. Options that are not set have no line, except a store's encryption. Source locations in
 //! `spec/` are never written to the text.
 //!
 //! Hosts keep the records of earlier releases, so the line of a setting keeps its text. What that leaves out is in its leaves.
@@ -45,7 +45,7 @@ pub const NAME: &str = "settings.txt";
 const FORMERLY: &str = "formerly";
 
 /// The option that records how far a store is encrypted.
-pub const ENCRYPTION: &str = "encryption";
+pub const ENCRYPTION: &str = ChangedDefault::ENCRYPTION;
 
 /// The options of the cluster and the inventory that are lists, and those that all components have.
 const LISTS: &[&str] = &[
@@ -202,7 +202,7 @@ impl Record {
             rules,
             requirements,
             // Commands set this, and no description.
-            skips_team_rules: _,
+            is_variant: _,
             held,
             components,
             // A description with refused values is not compiled.
@@ -334,8 +334,9 @@ impl Record {
                 let origin = Some(accepted.origin.clone());
                 record.say(subject.clone(), "accept", accepted.to_string(), origin);
             }
-            if let Some(said) = cluster.encryption_said(&name.value) {
-                record.say_encryption(subject.clone(), said);
+            if let Some(state) = cluster.encryption_at(&name.value) {
+                let said = cluster.encryption_said(&name.value);
+                record.say_encryption(subject.clone(), state, said.map(|said| said.origin.clone()));
             }
             if let Some(store) = images::Store::of(&**component) {
                 record.stores.insert(subject.clone(), store);
@@ -398,10 +399,11 @@ impl Record {
         }
     }
 
-    fn say_encryption(&mut self, store: Subject, state: &Setting<Encryption>) {
+    /// The default has a line too, because earlier records mean plaintext by its absence.
+    fn say_encryption(&mut self, store: Subject, state: Encryption, origin: Option<Origin>) {
         let said = Said {
-            value: state.value.to_string(),
-            origin: Some(state.origin.clone()),
+            value: state.to_string(),
+            origin,
             cost: Some(OptionCost::Procedure),
             cost_when_new: Some(OptionCost::Procedure),
             ..Said::default()

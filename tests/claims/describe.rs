@@ -34,6 +34,7 @@ pub(super) fn describe(layout: &Layout, claims: &[Claim]) -> Cluster {
     let mut cluster = Cluster::new("t", inventory(layout))
         .network(DATA)
         .trusts(DATA)
+        .encryption(Encryption::Off)
         .without_target("local")
         .book(Language::English)
         .without_connection_files();

@@ -16,7 +16,10 @@ const BROKERS: [HostRef; 3] = [NATS_1, NATS_2, NATS_3];
 fn with_images(images: Vec<ImagePin>) -> Cluster {
     let site = site::inventory();
     let inventory = Inventory::new(site.networks().to_vec(), site.hosts().to_vec(), images);
-    Cluster::new("shop", inventory).network(DATA).trusts(DATA)
+    Cluster::new("shop", inventory)
+        .network(DATA)
+        .trusts(DATA)
+        .encryption(Encryption::Off)
 }
 
 fn empty() -> Cluster {

@@ -15,7 +15,8 @@ fn main() -> ExitCode {
 }
 
 fn cut(cluster: Cluster) -> Cluster {
-    let mut cluster = cluster.without_target("local");
+    // The gateway's Redis client has no TLS.
+    let mut cluster = cluster.without_target("local").encryption(Encryption::Off);
     cluster.targets.clear();
     cluster
         .omitted

@@ -94,6 +94,7 @@ fn cluster(shape: &Shape) -> Cluster {
     let mut cluster = Cluster::new(CLUSTER, inventory(shape.images))
         .network(DATA)
         .trusts(DATA)
+        .encryption(Encryption::Off)
         .may_be_lost("only tests write to it");
     cluster.omit(TargetFeature::Hosts, "local");
     let etcd = cluster.add(Etcd::new("etcd").on(first(shape.etcd)));

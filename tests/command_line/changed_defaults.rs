@@ -64,3 +64,33 @@ fn the_printed_calls_keep_the_old_values_without_consent() {
     run(&place, "default", "gen", 0);
     run(&place, "default", "diff --base HEAD --deny-dangers", 1).says("Defaults change");
 }
+
+#[test]
+fn a_plaintext_cluster_chooses_its_encryption_once() {
+    let place = released();
+    let settings = place.read(SETTINGS);
+    let lines = settings.split_inclusive('\n');
+    let unset = lines.filter(|line| !line.contains(" encryption = "));
+    place.write(SETTINGS, &String::from_iter(unset));
+    place.commit();
+    let unwritten = |typed, code| {
+        let mut command = place.command(typed);
+        End::of(
+            command.env("POOL", "kept").env("DEFAULT_ENCRYPTION", ""),
+            code,
+        )
+    };
+    unwritten("gen", 1)
+        .says("error: Lurus 0.8.0 changes a default of the cluster minimal")
+        .says("to keep the old value, write `.encryption(Encryption::Off)`");
+    unwritten("gen --allow-danger=minimal", 0).says("recorded: ");
+    assert!(
+        place
+            .read(SETTINGS)
+            .contains("pg encryption = \"required\"")
+    );
+    unwritten("gen", 0).hides("withdrawn");
+    unwritten("diff --base HEAD --deny-dangers", 0);
+    run(&place, "kept", "gen", 0).says("withdrawn: ");
+    run(&place, "kept", "diff --base HEAD --deny-dangers", 0);
+}

@@ -235,7 +235,11 @@ fn empty(name: &str) -> Cluster {
         ..Mirrors::default()
     });
     let cluster = Cluster::new(name, inventory).network(networks::DATA);
-    cluster.trusts(networks::DATA)
+    let cluster = cluster.trusts(networks::DATA);
+    match std::env::var_os("DEFAULT_ENCRYPTION") {
+        Some(_) => cluster,
+        None => cluster.encryption(Encryption::Off),
+    }
 }
 
 fn cache() -> Cluster {

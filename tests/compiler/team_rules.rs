@@ -85,7 +85,7 @@ fn a_requirement_refuses_a_weaker_guarantee() {
     assert_eq!(finding.place().unwrap().file, file!());
 
     // A rollout passes through this state on its way to TLS.
-    cluster.skips_team_rules = true;
+    cluster.is_variant = true;
     assert!(compile(&cluster).is_ok());
 }
 

@@ -126,6 +126,8 @@ fn only_the_version_and_changed_defaults_differ_from_each_record() {
                 changes.retain(|change| {
                     change.changed_default.is_none() && !EDITED.contains(&change.option.as_str())
                 });
+                // A store that had the old default now has a line for the new one.
+                changes.retain(|change| change.option != "encryption" || change.before.is_some());
                 Vec::from_iter(changes.into_iter().map(|change| change.option))
             };
             assert_eq!(changed(&text), [LURUS_VERSION], "{}", release.commit);

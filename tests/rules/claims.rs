@@ -214,6 +214,7 @@ fn an_outside_system_on_one_host_is_a_single_point_of_failure() {
         codes(&described(&cluster)).contains("L0230")
     };
     assert!(elected_at(&["10.0.1.11:2379"]));
+    assert!(elected_at(&["http://10.0.1.11:2379"]));
     assert!(!elected_at(&["node-1:2379", "node-2:2379", "node-3:2379"]));
 
     let web = || {

@@ -1,13 +1,12 @@
 //! The smallest clusters that the rules of `encryption` refuse.
 
-use super::site::{DATA, NODE_1, inventory};
+use super::site::{DATA, NODE_1, NODES, inventory};
 use super::sketch::Sketch;
 use lurus_spec::model::Described as _;
 use lurus_spec::prelude::*;
 
 fn encrypted() -> Cluster {
-    let cluster = Cluster::new("test", inventory()).network(DATA);
-    cluster.encryption(Encryption::Required)
+    Cluster::new("test", inventory()).network(DATA)
 }
 
 /// A client without TLS, of a store that requires it.
@@ -36,5 +35,13 @@ pub(crate) fn l0706() -> Cluster {
     cluster.without_tls(&logs);
     cluster.without_tls(&web);
     cluster.without_tls(&Redis::new("cache").reference());
+    cluster
+}
+
+/// An etcd that accepts plaintext.
+pub(crate) fn l0709() -> Cluster {
+    let mut cluster = encrypted();
+    let etcd = cluster.add(Etcd::new("etcd").on(NODES));
+    cluster.encryption_of(&etcd, Encryption::Accepted);
     cluster
 }

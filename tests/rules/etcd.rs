@@ -1,6 +1,6 @@
 //! The smallest clusters that the rules of `etcd` refuse.
 
-use super::site::{DATA, NODES, empty, inventory};
+use super::site::{NODES, empty};
 use super::sketch::Sketch;
 use lurus_spec::prelude::*;
 
@@ -28,10 +28,9 @@ pub(crate) fn l0612() -> Cluster {
     cluster
 }
 
-/// A client without a certificate, which keeps etcd open to all.
+/// A client without a certificate.
 pub(crate) fn l0710() -> Cluster {
-    let cluster = Cluster::new("test", inventory()).network(DATA);
-    let mut cluster = cluster.encryption(Encryption::Required);
+    let mut cluster = empty();
     cluster.add(Etcd::new("etcd").on(NODES));
     cluster.add(Sketch::new("locks").on([NODES[0]]).needs("etcd", "client"));
     cluster

@@ -202,6 +202,7 @@ const CASES: &[(&str, Case)] = &[
     ("L0706", Case::Described(encryption::l0706)),
     ("L0707", Case::Described(nginx::l0707)),
     ("L0708", Case::Described(private::l0708)),
+    ("L0709", Case::Described(encryption::l0709)),
     ("L0710", Case::Described(etcd::l0710)),
     ("L0801", Case::Described(patroni::l0801)),
     ("L0802", Case::Described(redis_cluster::l0802)),

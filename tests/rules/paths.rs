@@ -311,7 +311,7 @@ fn parameters_need_their_libraries() {
     let local = of(pg().parameter("local_preload_libraries", "auto_explain"));
     finds(local, "Error L1414", "session_preload_libraries");
     let of_rds = of(pg().parameter("rds.force_ssl", "1"));
-    finds(of_rds, "Warning L1404", ".encryption(Encryption::Required)");
+    finds(of_rds, "Warning L1404", "the server requires TLS");
     let of_google = of(pg().parameter("cloudsql.logical_decoding", "on"));
     finds(of_google, "Warning L1404", ".logical_slot(");
 }
@@ -321,8 +321,8 @@ fn plaintext_to_public_addresses_is_found() {
     let opened = |to| stores(empty(), pg(), |haproxy| haproxy.open_to(to));
     finds(
         opened("198.51.100.7/32"),
-        "Warning L0702",
-        "Encryption::Required",
+        "Error L0702",
+        "turns encryption off",
     );
     is_fine(opened("198.51.100.7/32").encryption(Encryption::Required));
     is_fine(opened("10.9.0.0/16"));

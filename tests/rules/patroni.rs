@@ -22,7 +22,7 @@ pub(crate) fn l0408() -> Cluster {
     cluster.add(Patroni::new("pg").on(NODES));
     let etcd = cluster.add(Etcd::new("etcd").on(NODES));
     let second = Patroni::new("second").on(NODES).port(5433).rest_port(8009);
-    cluster.add(second.etcd(&etcd).etcd_at("10.0.5.21:2379"));
+    cluster.add(second.etcd(&etcd).etcd_at("http://10.0.5.21:2379"));
     cluster
 }
 

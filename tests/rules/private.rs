@@ -8,7 +8,9 @@ use lurus_spec::{cidr, ip, name};
 
 /// A client on another host than its server, and servers that know each other, on a network of which nothing is said.
 pub(crate) fn l0702() -> Cluster {
-    let mut cluster = Cluster::new("test", inventory()).network(DATA);
+    let mut cluster = Cluster::new("test", inventory())
+        .network(DATA)
+        .encryption(Encryption::Off);
     cluster.add(Redis::new("cache").on([NODE_1]));
     cluster.add(Sketch::new("beside").on([NODE_1]).needs("cache", "client"));
     cluster.add(

@@ -3,6 +3,7 @@
 use lurus_spec::literal::DiskKind;
 use lurus_spec::model::{Host, ImagePin, Network};
 use lurus_spec::prelude::*;
+use lurus_spec::product::etcd::EtcdRef;
 use lurus_spec::{cidr, host_name, ip, name, size};
 
 pub(crate) const NODE_1: HostRef = HostRef::new("node-1");
@@ -14,7 +15,18 @@ pub(crate) const DATA: NetworkRef = NetworkRef::new("data");
 /// A cluster without components, which no rule refuses.
 #[track_caller]
 pub(crate) fn empty() -> Cluster {
-    Cluster::new("test", inventory()).network(DATA).trusts(DATA)
+    Cluster::new("test", inventory())
+        .network(DATA)
+        .trusts(DATA)
+        .encryption(Encryption::Off)
+}
+
+/// Adds an etcd that runs without certificates.
+pub(crate) fn plaintext_etcd(cluster: &mut Cluster, host: HostRef) -> EtcdRef {
+    let etcd = cluster.add(Etcd::new("etcd").on([host]));
+    cluster.accept("L0709", "only the test reaches it");
+    cluster.encryption_of(&etcd, Encryption::Off);
+    etcd
 }
 
 pub(crate) fn inventory() -> Inventory {
@@ -72,7 +84,10 @@ pub(crate) fn ready_for_backups(more: impl IntoIterator<Item = ImagePin>) -> Clu
     let others = images().into_iter().filter(|pin| pin.name != patroni.name);
     let images = others.chain([patroni.clone()]).chain(more).collect();
     let inventory = Inventory::new(vec![data()], hosts(), images);
-    Cluster::new("test", inventory).network(DATA).trusts(DATA)
+    Cluster::new("test", inventory)
+        .network(DATA)
+        .trusts(DATA)
+        .encryption(Encryption::Off)
 }
 
 /// [`ready_for_backups`] on hosts of another size.

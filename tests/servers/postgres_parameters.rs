@@ -7,7 +7,7 @@ use lurus_spec::prelude::*;
 
 use crate::compiled::compiled;
 use crate::doubles::folder;
-use crate::rules::site::{NODE_1, empty};
+use crate::rules::site::{NODE_1, empty, plaintext_etcd};
 
 /// The first two need a reload, the third a restart, and the last is also in Patroni's store.
 const PARAMETERS: [(&str, &str); 4] = [
@@ -19,7 +19,7 @@ const PARAMETERS: [(&str, &str); 4] = [
 
 fn patroni(parameters: &[(&'static str, &'static str)]) -> Cluster {
     let mut cluster = empty().without_failover();
-    let etcd = cluster.add(Etcd::new("etcd").on([NODE_1]));
+    let etcd = plaintext_etcd(&mut cluster, NODE_1);
     let mut pg = Patroni::new("pg").on([NODE_1]).etcd(&etcd).database("app");
     for &(name, value) in parameters {
         pg = pg.parameter(name, value);

@@ -8,7 +8,7 @@ use tempfile::TempDir;
 
 use crate::compiled::compiled;
 use crate::compiler::images::inventory;
-use crate::rules::site::{DATA, NODE_1, NODES};
+use crate::rules::site::{DATA, NODE_1, NODES, plaintext_etcd};
 
 /// Runs the scenario on a cluster whose PostgreSQL has its scripts in `/etc/{scripts}`. All hosts share one network namespace.
 fn passes(scripts: &str, describe: impl FnOnce(&mut Cluster, HaProxy) -> HaProxy) {
@@ -44,7 +44,7 @@ fn passes(scripts: &str, describe: impl FnOnce(&mut Cluster, HaProxy) -> HaProxy
 #[ignore = "needs Docker and the images; .ci/run has them"]
 fn patroni_needs_a_standby_for_commits_and_wal_for_reads() {
     passes("patroni", |cluster, proxy| {
-        let etcd = cluster.add(Etcd::new("etcd").on([NODE_1]));
+        let etcd = plaintext_etcd(cluster, NODE_1);
         let pg = Patroni::new("pg").on(NODES).etcd(&etcd).database("app");
         proxy.postgres(&cluster.add(pg.loop_wait("2s")))
     });

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use super::nats::{deployment, run_in, seeded, some_of};
 use crate::compiled::{compiled, read};
-use crate::rules::site::{NODE_1, NODE_2, NODE_3, NODES, empty};
+use crate::rules::site::{NODE_1, NODE_2, NODE_3, NODES, empty, plaintext_etcd};
 
 const SCENARIOS: &str = include_str!("power/scenarios.py");
 
@@ -21,8 +21,10 @@ fn stores(mut cluster: Cluster) -> Value {
     cluster.add(RedisCluster::new("sharded").on(NODES).max_memory("64MiB"));
     cluster.add(ClickHouse::new("logs").on([NODE_2]));
     cluster.add(Streaming::new("pg").on([NODE_1]));
-    cluster.add(Etcd::new("etcd").on([NODE_3]));
-    cluster.add(Consul::new("consul").on([NODE_3]).agents([NODE_1, NODE_2]));
+    plaintext_etcd(&mut cluster, NODE_3);
+    let consul = Consul::new("consul").on([NODE_3]).agents([NODE_1, NODE_2]);
+    let consul = cluster.add(consul);
+    cluster.encryption_of(&consul, Encryption::Off);
     let orders = Stream::new("ORDERS");
     deployment(cluster, Nats::new("nats").on(NODES).stream(orders))
 }

@@ -23,6 +23,7 @@ pub(crate) fn cluster(stage: &str, store: &str) -> Cluster {
     let mut shop = Cluster::new("shop", inventory)
         .network(lan)
         .trusts(lan)
+        .encryption(Encryption::Off)
         .disposable();
 
     let data = [HostRef::new("node-1")];

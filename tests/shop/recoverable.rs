@@ -24,7 +24,10 @@ pub(crate) fn cluster(bucket: String) -> Cluster {
         .map(|own| host(own.name.clone(), own.addresses[0].ip));
     let inventory = Inventory::new(template.networks().to_vec(), hosts.collect(), images);
     let lan = NetworkRef::new("lan");
-    let mut shop = Cluster::new("shop", inventory).network(lan).trusts(lan);
+    let mut shop = Cluster::new("shop", inventory)
+        .network(lan)
+        .trusts(lan)
+        .encryption(Encryption::Off);
     let etcd = shop.add(Etcd::new("etcd").on(nodes));
     let pg = Patroni::new("pg").on(nodes).etcd(&etcd);
     let pg = shop.add(pg.database("app").loop_wait("2s"));

@@ -72,6 +72,11 @@ fn production(settings: Settings) -> Cluster {
         _ => shop::system,
     };
     let mut shop = system(settings.cluster("shop", "host"), &hosts, "shop.example.com");
+    match settings.get("encryption") {
+        Some("default") => shop.encryption = None,
+        Some(_) => shop = shop.encryption(Encryption::Off),
+        None => {}
+    }
     edit(&mut shop, |etcd: Etcd| etcd.on(hosts.clone()));
     edit(&mut shop, |cache: Redis| {
         cache.max_memory(settings.get("cache-memory").unwrap())
@@ -147,6 +152,7 @@ fn light(settings: Settings, virtual_ip: &'static str) -> Cluster {
     let on = || hosts.iter().copied();
     let mut shop = settings
         .cluster("shop", "host")
+        .encryption(Encryption::Off)
         .book(Language::English)
         .journal("2GiB");
     let replicas = settings.get("redis-replicas").unwrap_or("1");

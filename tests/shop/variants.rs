@@ -180,6 +180,7 @@ fn rented(shop: Cluster) -> Cluster {
     let mut shop = Cluster::new("shop", inventory)
         .network(lan)
         .trusts(lan)
+        .encryption(Encryption::Off)
         .journal("64MiB");
     let program =
         "echo release $RELEASE; seq 300000 >/tmp/index.html; exec busybox httpd -f -p 8000 -h /tmp";

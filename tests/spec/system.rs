@@ -105,6 +105,7 @@ pub(crate) fn describe(mut cluster: Cluster, layout: &Layout<'_>) -> Cluster {
         .trusts(layout.app_network)
         .trusts(layout.data_network)
         .trusts(layout.monitoring_network)
+        .encryption(Encryption::Off)
         .survives(claim(Loss::of(1).hosts()))
         .survives(claim(Loss::of(1).zones()))
         .may_be_lost("only tests write to it")

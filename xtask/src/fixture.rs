@@ -32,6 +32,7 @@ pub(crate) fn cluster(name: &str) -> Cluster {
     let mut cluster = Cluster::new(name, inventory())
         .network(networks::DATA)
         .trusts(networks::DATA)
+        .encryption(Encryption::Off)
         .disposable()
         .may_be_lost("only tests write to it");
     cluster.omit(TargetFeature::Stacks, "hosts");
@@ -52,6 +53,7 @@ pub(crate) fn moving_in() -> Compiled {
     let mut cluster = Cluster::new("moving", inventory())
         .network(networks::DATA)
         .trusts(networks::DATA)
+        .encryption(Encryption::Off)
         .target("k3s")
         .disposable();
     cluster.omit(TargetFeature::Networks, "k3s");

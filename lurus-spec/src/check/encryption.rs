@@ -13,7 +13,7 @@ use crate::report::{Diagnostic, Origin, Report};
 pub(super) const REFUSED: Rule = Rule {
     code: "L0704",
     ensures: "Ensure a program without TLS support does not depend on a store that requires TLS.",
-    explain: r"A store with `Encryption::Required` rejects plaintext connections, so such a program could never connect.
+    explain: r"By default a store rejects plaintext connections, so such a program could never connect.
 
 Let this one store accept both: `cluster.encryption_of(&store, Encryption::Accepted)`. All other clients still connect
 to it over TLS. Once the program supports TLS, remove both lines.",
@@ -46,6 +46,34 @@ can serve TLS, remove the line.",
     check: Check::Described(without),
 };
 
+pub(super) const OPEN: Rule = Rule {
+    code: "L0709",
+    ensures: "Warn of a store that anybody can write to, because it has no passwords and accepts plaintext.",
+    explain: r"etcd and Consul have no passwords. They keep writers out by TLS, so they require it whatever `.encryption(…)` says.
+`encryption_of` with a lower state opens such a store to every container that reaches it. Patroni runs commands that it finds in etcd,
+as the user `postgres`.
+
+Remove the line, and `cargo xtask rollout` closes the store while clients write. Keep it only on the way there, if you deploy one
+state at a time, or for a store that applications without a certificate have for themselves.",
+    source: "etcd, Transport security model; Consul, security model; Patroni, Security Considerations: protecting DCS",
+    check: Check::Described(open),
+};
+
+fn open(view: &View<'_>, report: &mut Report) {
+    for (name, state) in &view.cluster.encryption_of {
+        let is_open = described(view, name).is_some_and(Component::is_open_without_tls);
+        if is_open && state.value.allows_plain() {
+            report.push(
+                OPEN.warning(format!(
+                    "any container that reaches `{name}` can write to it"
+                ))
+                .primary(state.origin.clone(), "without TLS, it has no login")
+                .help("remove the line"),
+            );
+        }
+    }
+}
+
 fn refused(view: &View<'_>, report: &mut Report) {
     let clients = view.declared.iter();
     for (client, declaration) in clients.filter(|(_, own)| own.speaks == Speaks::Plain) {
@@ -55,20 +83,21 @@ fn refused(view: &View<'_>, report: &mut Report) {
         let mut seen = BTreeSet::new();
         for need in &declaration.needs {
             let (name, store) = (&name.value, &need.endpoint.component);
-            let state = view.cluster.encryption_said(store);
-            if let Some(state) =
-                state.filter(|state| !state.value.allows_plain() && seen.insert(store))
-            {
-                let handle = store.as_str().replace('-', "_");
-                report.push(
-                    REFUSED
-                        .error(format!("`{name}` does not support TLS, but `{store}` requires it"))
-                        .primary(said.origin.clone(), format!("`{name}` uses plaintext"))
-                        .secondary(need.origin.clone(), format!("it needs `{store}`"))
-                        .secondary(state.origin.clone(), format!("`{store}` rejects plaintext connections"))
-                        .help(format!("let it accept both TLS and plaintext: `cluster.encryption_of(&{handle}, Encryption::Accepted)`")),
-                );
+            if view.site.encryption(store).allows_plain() || !seen.insert(store) {
+                continue;
             }
+            let mut finding = REFUSED
+                .error(format!(
+                    "`{name}` does not support TLS, but `{store}` requires it"
+                ))
+                .primary(said.origin.clone(), format!("`{name}` uses plaintext"))
+                .secondary(need.origin.clone(), format!("it needs `{store}`"));
+            if let Some(state) = view.cluster.encryption_said(store) {
+                let label = format!("`{store}` rejects plaintext connections");
+                finding = finding.secondary(state.origin.clone(), label);
+            }
+            let handle = store.as_str().replace('-', "_");
+            report.push(finding.help(format!("let it accept both TLS and plaintext: `cluster.encryption_of(&{handle}, Encryption::Accepted)`")));
         }
     }
 }

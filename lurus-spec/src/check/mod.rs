@@ -154,6 +154,7 @@ pub const RULES: &[Rule] = &[
     encryption::REFUSED,
     encryption::SERVES,
     encryption::WITHOUT,
+    encryption::OPEN,
     private::TRUSTED,
     platform::ANSWERED,
     platform::KEPT,

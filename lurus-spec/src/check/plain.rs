@@ -65,8 +65,6 @@ pub(crate) fn plain<'v>(
             crossing.entry(network).or_default().insert(said);
         }
     };
-    // Without encryption, a cluster keeps the findings that it has accepted.
-    let is_encrypted = site.has_certificates();
     for (component, declaration) in declared {
         for group in &declaration.groups {
             let talks = !group.peer_ports.is_empty() && groups[&group.name].1.len() > 1;
@@ -82,9 +80,8 @@ pub(crate) fn plain<'v>(
             };
             // A proxy connects to every member behind it, also if one is on its own host.
             let mut fronted = declaration.fronts.iter();
-            let is_proxy = is_encrypted
-                && (declaration.edge.is_some()
-                    || fronted.any(|front| front.endpoint == need.endpoint));
+            let is_proxy =
+                declaration.edge.is_some() || fronted.any(|front| front.endpoint == need.endpoint);
             let listens = match fronts.get(&need.endpoint).filter(|_| !is_proxy) {
                 Some(front) => Some(*front),
                 None => endpoint.group().map(|(group, _)| group),

@@ -15,13 +15,13 @@ use crate::words::listed;
 
 pub(super) const IN_CLEAR: Rule = Rule {
     code: "L0702",
-    ensures: "Warn of unencrypted traffic between hosts, over a network that is not declared private.",
+    ensures: "Ensure unencrypted traffic between hosts stays on networks that are declared private.",
     explain: r"Between hosts, everyone on the same network or along the path can read plaintext traffic, passwords
 included: a neighbour in a shared cloud network, a switch, a tunnel that is not encrypted. On a single host, other
 machines cannot.
 
-`.encryption(Encryption::Required)` on the cluster encrypts the traffic to every store and between its members, and
-`cargo xtask rollout` turns it on without downtime. Some traffic stays unencrypted: requests from the edge to services
+By default, the traffic to every store and between its members is encrypted. If the description turns that off, remove the call:
+`cargo xtask rollout` turns TLS on without downtime. Some traffic stays unencrypted: requests from the edge to services
 and between services, most metrics, alerts, and that of components `without_tls`.
 
 If only the hosts of this cluster and the people who run them are on the network, and the links between its parts are
@@ -35,7 +35,7 @@ The same holds for a store that `.open_to(…)` opens to public addresses.",
 
 pub(super) const PUBLIC: Rule = Rule {
     code: "L0703",
-    ensures: "Warn of members that listen on public addresses but serve no outside users.",
+    ensures: "Ensure only members that serve outside users listen on public addresses.",
     explain: r"When a database, a metrics store or an admin page listens on a public address, one mistake in the firewall
 exposes it to everyone: a rule that is flushed during troubleshooting, or Docker publishing ports ahead of the firewall
 rules. Such addresses are scanned all the time, and open services are taken over within hours.
@@ -50,7 +50,7 @@ Nginx, may listen on public addresses.",
 
 pub(super) const TRUSTED: Rule = Rule {
     code: "L0708",
-    ensures: "Warn if a network with public addresses is trusted like a private one.",
+    ensures: "Ensure a network with public addresses is not trusted like a private one.",
     explain: r"The edge passes requests to services in plaintext, with their cookies and passwords, and metrics travel in the same way.
 `.trusts(…)` allows that on a private network. Between public addresses, everybody on the path can read and change this traffic.
 
@@ -61,21 +61,21 @@ leave your network, write `.trusts_public(…)` in place of `.trusts(…)`.",
     check: Check::Described(trusted),
 };
 
+const ENCRYPT: &str = "remove the call that turns encryption off, and `cargo xtask rollout` turns it on while clients write";
+
 fn in_clear(view: &View<'_>, report: &mut Report) {
     // A platform uses its own network, not the networks of the description.
     if view.site.platform.is_some() {
         return;
     }
+    // A rollout to TLS passes through the plaintext that already runs.
+    if view.cluster.is_variant {
+        return;
+    }
     opened_in_clear(view, report);
-    let declared = view.by_name();
-    let has_begun = declared
-        .keys()
-        .any(|name| view.site.encryption(name).is_used());
     for (network, said) in plain(&view.by_component, &view.site) {
-        // Metrics alone are worth a warning only to those who have asked for encryption.
-        let matters = has_begun || said.iter().any(|said| said.kind != Kind::Scrapes);
         let open = view.site.inventory.network(network);
-        let Some(network) = open.filter(|_| matters && !view.trusts(network)) else {
+        let Some(network) = open.filter(|_| !view.trusts(network)) else {
             continue;
         };
         let title = format!(
@@ -84,7 +84,7 @@ fn in_clear(view: &View<'_>, report: &mut Report) {
         );
         let not_private = "this network is not declared private";
         let finding = IN_CLEAR
-            .warning(title)
+            .error(title)
             .secondary(network.origin.clone(), not_private);
         let connections = said.iter().take(SHOWN).map(|said| {
             let (from, to) = (said.from, said.to);
@@ -120,7 +120,7 @@ fn in_clear(view: &View<'_>, report: &mut Report) {
             ),
         };
         report.push(finding.help(match said.iter().any(|said| said.avoidable) {
-            true => format!("encrypt the stores with `.encryption(Encryption::Required)`, which `cargo xtask rollout` turns on while clients write; or {trusts}"),
+            true => format!("{ENCRYPT}; or {trusts}"),
             false => trusts,
         }));
     }
@@ -128,7 +128,13 @@ fn in_clear(view: &View<'_>, report: &mut Report) {
 
 /// Finds stores without TLS that are opened to public addresses. A private range is taken for a VPN.
 fn opened_in_clear(view: &View<'_>, report: &mut Report) {
+    const VPN: &str = "let these clients connect through a VPN, and write its private range";
     let declared = view.by_name();
+    let mut names = declared.keys();
+    let is_avoidable = names.any(|name| {
+        let state = view.cluster.encryption_at(name);
+        state.is_some_and(|state| !state.is_used())
+    });
     let trusted = view.cluster.trusted.iter();
     let trusted = trusted.filter_map(|set| view.site.inventory.network(set.value));
     let mut private: Vec<Cidr> = trusted.flat_map(Network::ranges).collect();
@@ -161,9 +167,15 @@ fn opened_in_clear(view: &View<'_>, report: &mut Report) {
             let name = name_of(*component);
             report.push(
                 IN_CLEAR
-                    .warning(format!("clients in {} reach `{name}` without encryption", set.value))
+                    .error(format!(
+                        "clients in {} reach `{name}` without encryption",
+                        set.value
+                    ))
                     .primary(set.origin.clone(), "a public address range")
-                    .help("encrypt the stores with `.encryption(Encryption::Required)`, or let these clients connect through a VPN"),
+                    .help(match is_avoidable {
+                        true => format!("{ENCRYPT}; or {VPN}"),
+                        false => VPN.to_owned(),
+                    }),
             );
         }
     }
@@ -196,7 +208,7 @@ fn public(view: &View<'_>, report: &mut Report) {
     }
     for (network, components) in listening {
         let network = open[network.name()];
-        let finding = PUBLIC.warning(format!(
+        let finding = PUBLIC.error(format!(
             "{} can be reached from the internet, on network {}",
             ticked(components.keys()),
             network.name
@@ -211,7 +223,10 @@ fn public(view: &View<'_>, report: &mut Report) {
                     network.cidr_origin.clone(),
                     format!("{} is a public address range", network.cidr),
                 )
-                .help("move it to another network of its hosts, with `.network(…)`"),
+                .help(format!(
+                    "move it to a private network of its hosts, with `.network(…)`; if this range is not reached from the internet, write `.trusts_public({})`",
+                    handle(network)
+                )),
         );
     }
 }
@@ -232,7 +247,7 @@ fn trusted(view: &View<'_>, report: &mut Report) {
         };
         report.push(
             TRUSTED
-                .warning(format!(
+                .error(format!(
                     "network {} is trusted, but has public addresses",
                     network.name
                 ))
@@ -276,7 +291,6 @@ mod tests {
     use crate::literal::Size;
     use crate::model::{Encryption, Host, HostRef, ImageRef, Inventory};
     use crate::plan::checked;
-    use crate::product::consul::Consul;
     use crate::product::redis::Redis;
     use crate::product::service::Service;
 
@@ -307,22 +321,24 @@ mod tests {
     fn a_connection_within_a_host_needs_no_private_network() {
         assert!(trusting(&[], asked(&NODES[..1])).is_empty());
         // The pages of the own host are asked, and the store of another.
-        assert_eq!(trusting(&[], asked(&NODES)), ["warning L0702"]);
+        assert_eq!(trusting(&[], asked(&NODES)), ["error L0702"]);
         assert!(trusting(&[DATA], asked(&NODES)).is_empty());
     }
 
     #[test]
     fn encrypted_connections_need_no_private_network() {
         let found = |state| {
-            let mut cluster = cluster().encryption(state);
-            cluster.add(
-                Consul::new("consul")
-                    .on([NODES[0]])
-                    .agents([NODES[1], NODES[2]]),
-            );
-            trusting(&[], cluster).contains(&"warning L0702".to_owned())
+            let cluster = asked(&NODES).encryption(state);
+            trusting(&[], cluster).contains(&"error L0702".to_owned())
         };
         assert_eq!(Encryption::ALL.map(found), [true, true, false, false]);
+    }
+
+    #[test]
+    fn a_rollout_to_tls_may_begin_with_plaintext() {
+        let mut cluster = asked(&NODES);
+        cluster.is_variant = true;
+        assert!(trusting(&[], cluster).is_empty());
     }
 
     #[test]
@@ -343,8 +359,8 @@ mod tests {
         assert!(on("172.16.9.0/24", "172.16.9.1", "172.16.9.2").is_empty());
         assert_eq!(
             on("172.32.0.0/16", "172.32.0.1", "172.32.0.2"),
-            ["warning L0703"]
+            ["error L0703"]
         );
-        assert_eq!(on("8.8.8.0/24", "8.8.8.1", "8.8.8.2"), ["warning L0703"]);
+        assert_eq!(on("8.8.8.0/24", "8.8.8.1", "8.8.8.2"), ["error L0703"]);
     }
 }

@@ -5,7 +5,7 @@ use crate::guarantees::Guarantees;
 use crate::report::{Diagnostic, Report};
 
 pub(crate) fn check_requirements(cluster: &Cluster, guarantees: &Guarantees, report: &mut Report) {
-    if cluster.skips_team_rules {
+    if cluster.is_variant {
         return;
     }
     for requirement in &cluster.requirements {

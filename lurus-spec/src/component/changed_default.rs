@@ -3,7 +3,8 @@
 use std::borrow::Cow;
 
 use super::{Cluster, name_of};
-use crate::model::OptionCost;
+use crate::literal::Name;
+use crate::model::{Encryption, OptionCost};
 
 /// An option whose default differs from that of earlier releases. It concerns a cluster that such a release has generated, and
 /// whose description does not set the option.
@@ -24,6 +25,40 @@ pub struct ChangedDefault {
     /// Whether it could lock clients out or starve them. `gen` then stops until the author keeps the old value or consents to the new one.
     pub needs_consent: bool,
 }
+
+impl ChangedDefault {
+    /// The option that records how far a store is encrypted.
+    pub const ENCRYPTION: &str = "encryption";
+
+    /// That of a store which [is open without TLS](super::Component::is_open_without_tls), and once followed the cluster's encryption.
+    pub(crate) fn of_open_store(
+        store: &Name,
+        cluster: &Cluster,
+        effect: &'static str,
+        needs_consent: bool,
+    ) -> Vec<Self> {
+        let before = cluster.encryption.as_ref();
+        let before = before.map_or(Encryption::Off, |set| set.value);
+        let handle = store.as_str().replace('-', "_");
+        Vec::from_iter(before.allows_plain().then(|| Self {
+            before: before.as_str(),
+            keep: format!("cluster.encryption_of(&{handle}, Encryption::{before:?})").into(),
+            effect,
+            needs_consent,
+            ..TLS
+        }))
+    }
+}
+
+const TLS: ChangedDefault = ChangedDefault {
+    option: ChangedDefault::ENCRYPTION,
+    since: "0.8.0",
+    before: Encryption::Off.as_str(),
+    after: Encryption::Required.as_str(),
+    keep: Cow::Borrowed(".encryption(Encryption::Off)"),
+    effect: "stores then refuse plaintext, and clients need the cluster's CA certificate; only `rollout` gets there without an outage",
+    needs_consent: true,
+};
 
 const JOURNAL: ChangedDefault = ChangedDefault {
     option: "journal",
@@ -49,6 +84,8 @@ impl Cluster {
     /// The cluster's own statements whose default a release has changed, each with what its change costs.
     pub(crate) fn changed_defaults(&self) -> Vec<(ChangedDefault, Option<OptionCost>)> {
         let mut all = vec![(JOURNAL, Some(OptionCost::Recreate)), (BOOK, None)];
+        let tls = (TLS, Some(OptionCost::Procedure));
+        all.extend(self.encryption.is_none().then_some(tls));
         all.extend(self.lost_connection_files().map(|default| (default, None)));
         all
     }

@@ -88,8 +88,9 @@ pub struct Cluster {
     pub(crate) rules: Vec<&'static Rule>,
     /// The team's conditions on the guarantees.
     pub(crate) requirements: Vec<Requirement>,
-    /// Whether those two are skipped. Commands set it to compile a variant of the description, such as a state on the way to TLS.
-    pub skips_team_rules: bool,
+    /// Whether a command has derived it from a checked description, as a state on the way to TLS. Those two are then skipped, and
+    /// plaintext is no error.
+    pub is_variant: bool,
     /// By component and member, the former host on which a pass of a move keeps it.
     pub(crate) held: BTreeMap<Name, BTreeMap<Name, HostRef>>,
     /// The components, in the order in which they were added. The order has no effect.
@@ -148,7 +149,7 @@ impl Cluster {
             storage_class: None,
             rules: Vec::new(),
             requirements: Vec::new(),
-            skips_team_rules: false,
+            is_variant: false,
             held: BTreeMap::new(),
             components: Vec::new(),
             refused: std::mem::take(&mut meta.refused),
@@ -251,7 +252,7 @@ impl Cluster {
     /// Treats a network as private: only hosts of the cluster and its operators are on it, and the links between its
     /// parts are encrypted or their own. Members may then send data over it unencrypted, passwords included.
     ///
-    /// Default: no network is private, and the compiler warns about unencrypted traffic. Can be called more than once.
+    /// Default: no network is private, and unencrypted traffic between hosts is an error. Can be called more than once.
     #[must_use]
     #[track_caller]
     pub fn trusts(mut self, network: NetworkRef) -> Self {
@@ -262,7 +263,7 @@ impl Cluster {
     /// Like [`Cluster::trusts`], for a network with public addresses. It states that its packets never cross the internet, or that a tunnel
     /// encrypts them there. Servers that only share a provider do not meet that: give them a private network or WireGuard.
     ///
-    /// Default: trusting such a network is a warning. Can be called more than once.
+    /// Default: trusting such a network is an error. Can be called more than once.
     #[must_use]
     #[track_caller]
     pub fn trusts_public(mut self, network: NetworkRef) -> Self {
@@ -271,11 +272,11 @@ impl Cluster {
         self.trusts(network)
     }
 
-    /// Encrypts the traffic to every store and between its members, with certificates from the
-    /// cluster's own CA: `.encryption(Encryption::Required)`. With `Encryption::Accepted`, stores
-    /// also accept plaintext clients. `cargo xtask rollout` changes it without downtime.
+    /// How far the traffic to the stores and between their members is encrypted, with certificates from the cluster's own CA:
+    /// `.encryption(Encryption::Off)`. With `Encryption::Accepted`, stores use TLS but also accept plaintext clients. etcd and Consul
+    /// have no passwords, so they require TLS in any case. `cargo xtask rollout` changes it without downtime.
     ///
-    /// Default: `Encryption::Off`.
+    /// Default: `Encryption::Required`.
     #[must_use]
     #[track_caller]
     pub fn encryption(mut self, state: Encryption) -> Self {
@@ -310,18 +311,26 @@ impl Cluster {
         }
     }
 
-    /// What the description says about the encryption of a component; `None` if it says nothing, or if the component cannot serve TLS.
-    pub(crate) fn encryption_said(&self, name: &Name) -> Option<&Setting<Encryption>> {
-        let said = self.encryption_of.get(name).or(self.encryption.as_ref())?;
+    /// The component of this name, if it can serve TLS.
+    fn store(&self, name: &Name) -> Option<&dyn Component> {
         let mut all = self.components.iter().map(AsRef::as_ref);
         let component = all.find(|component| name_of(*component) == name)?;
-        (self.speaks(component) == Speaks::Tls).then_some(said)
+        (self.speaks(component) == Speaks::Tls).then_some(component)
     }
 
-    /// How far a component serves TLS.
-    pub(crate) fn encryption_at(&self, name: &Name) -> Encryption {
+    /// The statement that decides the encryption of a component; `None` if the default does, or if the component cannot serve TLS.
+    pub(crate) fn encryption_said(&self, name: &Name) -> Option<&Setting<Encryption>> {
+        let needs_tls = self.store(name)?.is_open_without_tls();
+        let of_all = self.encryption.as_ref();
+        let of_all = of_all.filter(|set| !(needs_tls && set.value.allows_plain()));
+        self.encryption_of.get(name).or(of_all)
+    }
+
+    /// How far a component serves TLS; `None` if it cannot.
+    pub(crate) fn encryption_at(&self, name: &Name) -> Option<Encryption> {
+        self.store(name)?;
         let said = self.encryption_said(name);
-        said.map_or(Encryption::Off, |said| said.value)
+        Some(said.map(|said| said.value).unwrap_or_default())
     }
 
     /// Requires that every component keeps serving after this failure. The compiler tries every
@@ -729,7 +738,7 @@ impl Cluster {
 
     /// The checks of those rules, unless they are skipped.
     pub(crate) fn team_checks(&self) -> Vec<Check> {
-        match self.skips_team_rules {
+        match self.is_variant {
             true => Vec::new(),
             false => self.team_rules().map(|rule| rule.check).collect(),
         }

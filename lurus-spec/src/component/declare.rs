@@ -337,7 +337,9 @@ impl<'a> Site<'a> {
 
     /// How far a component serves TLS: [`Encryption::Off`] for one that cannot.
     pub fn encryption(&self, component: &Name) -> Encryption {
-        self.described.encryption_at(component)
+        self.described
+            .encryption_at(component)
+            .unwrap_or(Encryption::Off)
     }
 
     /// Whether any component serves TLS with certificates from the cluster's CA.

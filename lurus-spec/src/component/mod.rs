@@ -156,6 +156,12 @@ pub trait Component: Settings + Any + fmt::Debug + Sync {
         Speaks::TlsAsClient
     }
 
+    /// True for a store without passwords, to which anybody can write unless it requires TLS. It then requires TLS whatever
+    /// [`Cluster::encryption`] says.
+    fn is_open_without_tls(&self) -> bool {
+        false
+    }
+
     /// Texts that setters rejected because they do not parse: those of the component itself, and those of values that
     /// have their own setters.
     ///

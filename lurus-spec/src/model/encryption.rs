@@ -10,7 +10,6 @@ use std::fmt;
 #[lurus_macros::manual]
 pub enum Encryption {
     /// All traffic is plaintext.
-    #[default]
     Off,
     /// Servers have certificates and accept both TLS and plaintext, but no client uses TLS yet.
     /// Write it only if you deploy without `rollout`.
@@ -19,6 +18,7 @@ pub enum Encryption {
     /// clients.
     Accepted,
     /// Servers reject plaintext connections.
+    #[default]
     Required,
 }
 

@@ -1,6 +1,6 @@
 //! The changes that nobody wrote: options that neither description sets, and whose default a release between the two has changed.
 
-use super::{Change, Record, Subject};
+use super::{Change, ENCRYPTION, Record, Subject};
 use crate::component::{ChangedDefault, Cluster};
 use crate::model::OptionCost;
 use crate::report::Origin;
@@ -35,10 +35,26 @@ impl Record {
             let key = (entry.subject.clone(), entry.default.option.to_owned());
             self.predates(entry.default.since)
                 && self.knows(&entry.subject)
-                && !self.said.contains_key(&key)
-                && !new.said.contains_key(&key)
+                && match entry.default.option {
+                    ENCRYPTION => self.gets_tls_by_default(entry, new),
+                    _ => !self.said.contains_key(&key) && !new.said.contains_key(&key),
+                }
         });
         changed.map(Entry::change).collect()
+    }
+
+    /// Whether a store of the entry's subject had the old state, and now requires TLS without a statement that says so.
+    fn gets_tls_by_default(&self, entry: &Entry, new: &Self) -> bool {
+        new.said.iter().any(|((store, option), said)| {
+            let had_old_state = || match self.one(store, ENCRYPTION) {
+                None => self.knows(store),
+                Some(state) => *store == entry.subject && state == entry.default.before,
+            };
+            option == ENCRYPTION
+                && [store, &Subject::Cluster].contains(&&entry.subject)
+                && said.iter().all(|said| said.origin.is_none())
+                && had_old_state()
+        })
     }
 
     /// The value of an option that is not set, if a release has changed its default.
@@ -83,8 +99,12 @@ mod tests {
     use super::*;
     use crate::fixture::{NODES, cluster};
     use crate::migrations::settings::UNVERSIONED;
+    use crate::model::{Encryption, Setting};
+    use crate::product::consul::Consul;
+    use crate::product::etcd::Etcd;
     use crate::product::pgbouncer::PgBouncer;
     use crate::product::postgres::ManagedPostgres;
+    use crate::product::redis::Redis;
 
     fn record(pool: Option<PgBouncer>) -> Record {
         let mut cluster = cluster();
@@ -94,6 +114,48 @@ mod tests {
             cluster.add(pool.on(NODES).postgres(&pg));
         }
         Record::of(&cluster)
+    }
+
+    /// The defaults that change for a cluster of 0.7.0 whose stores all had the state `before`; a `!` marks those that need consent.
+    fn to_tls(before: Option<Encryption>, after: Option<Encryption>) -> String {
+        let mut cluster = cluster();
+        cluster.encryption = after.map(|state| Setting::new(state, Origin::caller()));
+        cluster.add(Redis::new("cache").on([NODES[0]]));
+        cluster.add(Consul::new("consul").on(NODES));
+        cluster.add(Etcd::new("etcd").on(NODES));
+        let new = Record::of(&cluster);
+        let mut old = Record::parse(&new.to_string());
+        old.version = Some("0.7.0".to_owned());
+        old.said.retain(|(_, option), said| {
+            if option == ENCRYPTION {
+                said[0].value = before.unwrap_or(Encryption::Off).to_string();
+            }
+            option != ENCRYPTION || before.is_some()
+        });
+        let changes = old.default_changes(&new).into_iter();
+        let changes = changes.filter(|change| change.option == ENCRYPTION);
+        let shown = changes.map(|change| match change.cost {
+            Some(OptionCost::DataDanger) => format!("{}!", change.subject),
+            _ => change.subject.to_string(),
+        });
+        Vec::from_iter(shown).join(" ")
+    }
+
+    #[test]
+    fn stores_that_get_tls_unasked_are_a_changed_default() {
+        let [off, _, accepted, required] = Encryption::ALL.map(Some);
+        for (before, after, changed) in [
+            (None, None, "the cluster! consul! etcd"),
+            (None, off, "consul! etcd"),
+            (off, off, "consul! etcd"),
+            (accepted, accepted, "consul! etcd"),
+            (None, required, ""),
+            (required, required, ""),
+            (required, None, ""),
+            (required, off, ""),
+        ] {
+            assert_eq!(to_tls(before, after), changed, "{before:?} → {after:?}");
+        }
     }
 
     #[test]

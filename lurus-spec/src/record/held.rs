@@ -30,7 +30,7 @@ pub fn hold(cluster: &mut Cluster, component: &Name, member: &Name, host: &Host)
     let handle = HostRef::new(host.name.to_string().leak());
     let held = cluster.held.entry(component.clone());
     held.or_default().insert(member.clone(), handle);
-    cluster.skips_team_rules = true;
+    cluster.is_variant = true;
 }
 
 /// A host as a record has it.

@@ -67,7 +67,10 @@ fn running<'p>(plan: &'p Plan, answer: &str) -> Vec<Running<'p>> {
         let mut words = line.split_whitespace();
         Some(Running {
             group: named.get(words.next()?).copied()?,
-            state: words.next().and_then(Encryption::named).unwrap_or_default(),
+            state: words
+                .next()
+                .and_then(Encryption::named)
+                .unwrap_or(Encryption::Off),
             authenticates_clients: words.next().is_some(),
         })
     });

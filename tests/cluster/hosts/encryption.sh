@@ -83,7 +83,8 @@ back_to_plain() {
     now plain "clients change to plain"
     describe STAGE=off
     passes plain lurus rollout stores --yes
-    keys=$(on node-1 find /opt/lurus /home/admin -name '*.key')
+    # etcd and its client keep theirs.
+    keys=$(on node-1 find /opt/lurus /home/admin -name '*.key' ! -path '*/etcd-1/*' ! -path '*/pg-1/*')
     [ -z "$keys" ] || fail "node-1 keeps keys that nobody needs"
 }
 

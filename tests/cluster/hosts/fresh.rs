@@ -54,9 +54,12 @@ fn cluster() -> Cluster {
 
     let mut cluster = Cluster::new("fresh", inventory(5, haproxy))
         .network(LAN)
-        .trusts(LAN);
+        .trusts(LAN)
+        .encryption(Encryption::Off);
     cluster.omit(TargetFeature::Hosts, "local");
     let etcd = cluster.add(Etcd::new("etcd").on(on()));
+    cluster.accept("L0709", "a script of `--plan` takes no passes");
+    cluster.encryption_of(&etcd, Encryption::Off);
     let mut postgres = Patroni::new("pg")
         .on(on())
         .etcd(&etcd)
@@ -114,8 +117,8 @@ fn pods(stage: &str) -> Cluster {
         .network(LAN)
         .trusts(LAN)
         .target("k3s");
-    if stage == "4" {
-        cluster = cluster.encryption(Encryption::Required);
+    if stage != "4" {
+        cluster = cluster.encryption(Encryption::Off);
     }
     cluster.omit(TargetFeature::Hosts, "local");
     let etcd = cluster.add(Etcd::new("etcd").on(on(3)));

@@ -100,7 +100,7 @@ one_server() {
     new_repository
     programs
     unset BUILT_IMAGE changes
-    describe VARIANT=moving NODES=1 NATS_SERVERS=1 CONSUL_SERVERS=1 ${CONSUL_IMAGE:+"CONSUL_IMAGE=$CONSUL_IMAGE"}
+    describe VARIANT=moving NODES=1 NATS_SERVERS=1 CONSUL_SERVERS=1
     get_images "$work/generated/shop/hosts/node-1"
     boot 1 2 3
     lurus rollout shop --yes

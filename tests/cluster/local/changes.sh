@@ -82,7 +82,7 @@ more_members() {
         sed -E 's/ run (.*)/ run --detach --name lurus-e2e-first \1; sleep 15; docker stop lurus-e2e-first/; / up /s/$/; sleep 15/' >"$work/steps"
     (cd "$work" && sh -ex steps </dev/null)
     lurus up $cluster
-    [ "$(inside etcd-1 etcdctl member list | grep -c ', started,')" = 5 ] || fail "the new etcd members have not joined"
+    [ "$(inside etcd-1 etcdctl --endpoints=https://etcd-1:2379 member list | grep -c ', started,')" = 5 ] || fail "the new etcd members have not joined"
     settle
 }
 

@@ -201,6 +201,7 @@ pub(super) fn empty(name: &'static str) -> Cluster {
     Cluster::new(name, inventory)
         .network(LAN)
         .trusts(LAN)
+        .encryption(Encryption::Off)
         .book(Language::English)
         .may_be_lost("only tests write to it")
 }

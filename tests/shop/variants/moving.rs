@@ -23,7 +23,7 @@ pub(super) fn cluster() -> Cluster {
         images.push(ImagePin::new(name!("citus-base"), base));
         images.push(ImagePin::new(name!("citus"), built));
     }
-    let consul = variable("CONSUL_IMAGE").unwrap_or(image!("hashicorp/consul:2.1.0"));
+    let consul = image!("hashicorp/consul:2.1.0");
     images.push(ImagePin::new(name!("consul"), consul));
     images.push(ImagePin::new(name!("nats"), image!("nats:2.15.4-alpine")));
     let inventory = Inventory::new(template.networks().to_vec(), hosts, images);

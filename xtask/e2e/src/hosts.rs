@@ -33,6 +33,7 @@ use lurus_spec::targets::hosts::Hosts;
 
 use self::agent::{Ask, Listed, Post, Remote};
 use self::book::SshShell;
+pub(crate) use self::change::keep_older_encryption;
 use self::change::{Change, Described, changed, upgraded};
 use self::fault::Fault;
 use self::injection::Failure;
@@ -102,6 +103,7 @@ pub(crate) async fn run(files: &Files, compiled: &Compiled, arguments: &Argument
     let root = Utf8PathBuf::try_from(directory.path().to_owned())?;
     let described = || -> Result<Cluster> {
         let mut cluster = files.clusters(Some(compiled.name.as_str()))?.swap_remove(0);
+        keep_older_encryption(&mut cluster, arguments)?;
         if options.partial.is_some() {
             webhook::add_receiver(&mut cluster, (site.client[0], webhook::PORT).into());
         }

@@ -25,7 +25,8 @@ async fn tested(files: &Files, arguments: &Arguments) -> anyhow::Result<bool> {
         return recovery::run(files, arguments).await;
     }
     let mut passed = true;
-    for cluster in files.clusters(arguments.cluster.as_deref())? {
+    for mut cluster in files.clusters(arguments.cluster.as_deref())? {
+        hosts::keep_older_encryption(&mut cluster, arguments)?;
         let compiled = files.compile(&cluster)?;
         passed &= match arguments.hosts {
             Some(_) => hosts::run(files, &compiled, arguments).await?,

@@ -64,7 +64,7 @@ pub struct Arguments {
     )]
     pub hosts: Option<Option<Utf8PathBuf>>,
     /// Start the hosts with the files of this folder, the `generated/` of an older commit, and upgrade them to today's files
-    /// as `cargo xtask rollout` does
+    /// as `cargo xtask rollout` does. Stores keep the encryption that they have there
     #[arg(long, value_name = "GENERATED", requires = "hosts")]
     pub from: Option<Utf8PathBuf>,
     /// Start only these components on the hosts, for example `etcd,pg,redis`; include the components that they need

@@ -120,7 +120,7 @@ impl Pass {
         let held = self.0.iter();
         let held = held.map(|(store, (_, to))| (store.clone(), Setting::new(*to, origin.clone())));
         described.encryption_of.extend(held);
-        described.skips_team_rules = true;
+        described.is_variant = true;
     }
 
     /// The restarts that this pass is expected to make, once the one `before` it has left all members healthy. It is only shown: the

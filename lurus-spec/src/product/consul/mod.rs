@@ -4,8 +4,8 @@
 //! of this host, with the readiness probe of their component. The agent is a server, or a client agent on a host without a
 //! server. So a lost host removes exactly its own instances from the catalogue.
 //!
-//! ACLs are not enabled. If encryption is required, the HTTP API is read-only and reveals no keys; otherwise it accepts writes from
-//! the agent's own host. No other component needs Consul, so you can leave it out by removing one line.
+//! ACLs are not enabled, so it requires TLS also in a plaintext cluster: RPC then needs a certificate, and the HTTP API is read-only and
+//! reveals no keys. No other component needs Consul, so you can leave it out by removing one line.
 //!
 //! TLS and plaintext RPC share a port. HTTPS has its own port; if encryption is required, plaintext HTTP listens only on the
 //! loopback address, for operators' commands.
@@ -25,8 +25,9 @@ use std::borrow::Borrow;
 
 use crate::component::observe::{Observed, Observer};
 use crate::component::{
-    Component, Data, Declaration, Endpoint, EndpointRef, Group, GroupMember, Lowering, Need, Pause,
-    Quorum, Reach, SecretDeclaration, Site, Speaks, Survival, Transport, place, place_by_host,
+    ChangedDefault, Cluster, Component, Data, Declaration, Endpoint, EndpointRef, Group,
+    GroupMember, Lowering, Need, Pause, Quorum, Reach, SecretDeclaration, Site, Speaks, Survival,
+    Transport, place, place_by_host,
 };
 use crate::literal::{Duration, Name, Port, Size};
 use crate::model::{Described, Encryption, HostRef, Meta, Setting, Upgrade, VersionStep};
@@ -41,7 +42,7 @@ pub(crate) use check::RULES;
 
 /// Consul servers, which keep the service catalogue, and agents, which run each instance's readiness check.
 ///
-/// If encryption is required, the HTTP API is read-only.
+/// The HTTP API is read-only.
 #[derive(Component, Clone, Debug)]
 #[component(kind = "consul")]
 pub struct Consul {
@@ -292,6 +293,15 @@ impl Component for Consul {
 
     fn speaks(&self) -> Speaks {
         Speaks::Tls
+    }
+
+    fn is_open_without_tls(&self) -> bool {
+        true
+    }
+
+    fn changed_defaults(&self, cluster: &Cluster) -> Vec<ChangedDefault> {
+        let effect = "its API is then read-only, and other hosts read it over HTTPS, with the cluster's CA certificate";
+        ChangedDefault::of_open_store(&self.meta.name.value, cluster, effect, true)
     }
 
     fn encrypted(&self, lowering: &Lowering<'_>) -> Encrypted {

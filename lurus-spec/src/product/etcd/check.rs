@@ -2,7 +2,7 @@
 
 use crate::component::{Check, Rule, View};
 use crate::literal::{Duration, Size};
-use crate::product::etcd::{Etcd, tls};
+use crate::product::etcd::Etcd;
 use crate::report::Report;
 
 /// The longest election timeout that etcd accepts.
@@ -44,13 +44,13 @@ Write `.compaction_retention("1h")` and `.quota("2GiB")`, or leave both out."#,
 const CLIENTS: Rule = Rule {
     code: "L0710",
     ensures: "Ensure every client of an etcd that requires TLS presents a client certificate.",
-    explain: r"With `Encryption::Required`, etcd refuses clients without a certificate from the cluster's CA. Patroni and Citus present one.
-If any other component connects without one, etcd keeps accepting every client, so that this component is not locked out. Any
-container that reaches etcd can then change its keys. Patroni runs commands that it finds there, as the user `postgres`.
+    explain: r"etcd refuses clients without a certificate from the cluster's CA. Patroni and Citus present one.
 
 In a component of your own, set `tls` of the workload to `Tls::client_with_certificate(renewal, trust)`, configure the program
-with `Tls::CHAIN` and `Tls::KEY`, and set `presents_certificate` in its declaration. A certificate gives full access to etcd, so
-give an application an etcd of its own instead.",
+with `Tls::CHAIN` and `Tls::KEY`, and set `presents_certificate` in its declaration. A certificate gives full access to etcd, and
+Patroni runs commands that it finds there, as the user `postgres`. So give an application an etcd of its own.
+
+A `Service` has no certificate. `cluster.encryption_of(&etcd, Encryption::Accepted)` opens its etcd to every client.",
     source: "etcd, Transport security model: client-cert-auth; Patroni, Security Considerations: protecting DCS",
     check: Check::Described(clients),
 };
@@ -62,15 +62,17 @@ fn clients(view: &View<'_>, report: &mut Report) {
             continue;
         }
         for (client, declaration) in &view.declared {
-            let Some(need) = tls::anonymous(name, declaration) else {
+            let mut needs = declaration.needs.iter();
+            let need = needs.find(|need| &need.endpoint.component == name);
+            let Some(need) = need.filter(|_| !declaration.presents_certificate) else {
                 continue;
             };
-            let client = &client.meta().name.value;
+            let (client, handle) = (&client.meta().name.value, name.as_str().replace('-', "_"));
             report.push(
                 CLIENTS
-                    .warning(format!("`{name}` accepts any client, because `{client}` has no client certificate"))
+                    .error(format!("`{name}` would refuse `{client}`, which has no client certificate"))
                     .primary(need.origin.clone(), format!("`{client}` connects to `{name}`"))
-                    .help("give it a certificate with `Tls::client_with_certificate`, and set `presents_certificate` in its declaration"),
+                    .help(format!("give it a certificate with `Tls::client_with_certificate`, and set `presents_certificate` in its declaration; or, if no PostgreSQL elects its primary there, open it to every client: `cluster.encryption_of(&{handle}, Encryption::Accepted)`")),
             );
         }
     }

@@ -3,7 +3,8 @@
 //! The n-th member runs on the n-th host. Members read the initial member list only while their volume is empty, so editing
 //! the description is not enough to replace one: follow the runbook.
 //!
-//! If encryption is required, clients and peers authenticate with certificates from the cluster's CA.
+//! Clients and peers authenticate with certificates from the cluster's CA, also in a plaintext cluster. etcd's passwords would leave
+//! the peer port open.
 
 mod check;
 mod growth;
@@ -17,8 +18,8 @@ mod tls;
 mod tests;
 
 use crate::component::{
-    Component, Data, Declaration, Endpoint, EndpointRef, Group, Lowering, Pause, Quorum, Reach,
-    Site, Speaks, Survival, Transport, place,
+    ChangedDefault, Cluster, Component, Data, Declaration, Endpoint, EndpointRef, Group, Lowering,
+    Pause, Quorum, Reach, Site, Speaks, Survival, Transport, place,
 };
 use crate::guarantees::Kind;
 use crate::literal::{Duration, Port, Size};
@@ -36,7 +37,7 @@ pub(crate) use check::RULES;
 #[component(kind = "etcd")]
 pub struct Etcd {
     meta: Meta,
-    /// Client port. If encryption is required, clients need a certificate from the cluster's CA.
+    /// Client port. Clients need a certificate from the cluster's CA.
     #[option(default_value = "2379", cost = "procedure")]
     client_port: Option<Setting<Port>>,
     /// Peer port, for plaintext traffic between members.
@@ -179,6 +180,19 @@ impl Component for Etcd {
 
     fn speaks(&self) -> Speaks {
         Speaks::Tls
+    }
+
+    fn is_open_without_tls(&self) -> bool {
+        true
+    }
+
+    fn changed_defaults(&self, cluster: &Cluster) -> Vec<ChangedDefault> {
+        let name = &self.meta.name.value;
+        // A rollout updates the clients in the cluster. A platform's own tools would skip the steps that keep the quorum.
+        let is_kept = cluster.kept.iter().any(|(kept, _)| kept == name);
+        let needs_consent = is_kept || !self.meta.open_to.is_empty();
+        let effect = "clients then need a certificate from the cluster's CA, which Patroni gets; only `rollout` keeps the quorum on the way";
+        ChangedDefault::of_open_store(name, cluster, effect, needs_consent)
     }
 
     fn encrypted(&self, lowering: &Lowering<'_>) -> Encrypted {

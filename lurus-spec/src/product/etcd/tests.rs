@@ -159,11 +159,10 @@ fn further_members_join_one_after_the_other() {
 }
 
 #[test]
-fn patroni_has_a_client_certificate_even_if_postgresql_is_not_encrypted() {
-    let mut cluster = cluster().encryption(Encryption::Required);
+fn patroni_needs_a_client_certificate_even_in_a_plaintext_cluster() {
+    let mut cluster = cluster().encryption(Encryption::Off);
     let etcd = cluster.add(Etcd::new("etcd").on(NODES));
-    let pg = cluster.add(Patroni::new("pg").on(NODES).etcd(&etcd));
-    cluster.encryption_of(&pg, Encryption::Off);
+    cluster.add(Patroni::new("pg").on(NODES).etcd(&etcd));
     let plan = plan(&cluster, "hosts");
     assert!(plan.encrypted[&checked::<Name>("etcd")].authenticates_clients);
     let members = plan.workload(&checked("pg")).unwrap();

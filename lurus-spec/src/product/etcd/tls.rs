@@ -1,7 +1,6 @@
 //! TLS and client authentication. Plaintext and TLS clients share a port; peers have a port for each, and store which one they use.
 
-use crate::component::{Declaration, Lowering, Need};
-use crate::literal::Name;
+use crate::component::Lowering;
 use crate::model::Encryption;
 use crate::plan::{Encrypted, Lookup, Order};
 use crate::product::etcd::{CLIENT, Etcd, PEER, PEER_TLS};
@@ -23,18 +22,12 @@ pub(super) fn served(state: Encryption) -> impl Iterator<Item = (&'static str, &
     plain.into_iter().chain(tls)
 }
 
-/// The first connection that a component makes to this etcd without a client certificate.
-pub(super) fn anonymous<'d>(etcd: &Name, client: &'d Declaration) -> Option<&'d Need> {
-    let mut needs = client.needs.iter();
-    needs.find(|need| &need.endpoint.component == etcd && !client.presents_certificate)
-}
-
-/// Whether members refuse clients without a certificate. They do not while that would lock out a component of the cluster.
+/// Whether members refuse clients without a certificate.
 pub(super) fn authenticates_clients(etcd: &Etcd, lowering: &Lowering<'_>) -> bool {
-    let name = &etcd.meta.name.value;
-    let mut clients = lowering.declarations();
-    !lowering.site.encryption(name).allows_plain()
-        && clients.all(|(_, client)| anonymous(name, client).is_none())
+    !lowering
+        .site
+        .encryption(&etcd.meta.name.value)
+        .allows_plain()
 }
 
 /// Between the two states in which members listen on both ports, the cluster is told which one to use.

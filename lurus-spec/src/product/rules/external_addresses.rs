@@ -48,7 +48,8 @@ fn dependencies(view: &View<'_>, report: &mut Report) {
         let mut settings = component.settings();
         settings.retain(|set| options.contains(&set.option));
         let places = settings.iter().map(|set| {
-            let address = set.value.split([':', ' ']).next()?;
+            let address = set.value.trim_start_matches("http://");
+            let address = address.split([':', ' ']).next()?;
             Inside::of(view, address)
         });
         let places: Vec<Option<Inside<'_>>> = places.collect();

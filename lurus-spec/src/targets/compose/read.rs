@@ -161,7 +161,7 @@ impl ComposeService {
         let mut labels = self.0["labels"].as_object().into_iter().flatten();
         let label = labels.find(|(name, _)| name.ends_with(".encryption"));
         let state = label.and_then(|(_, state)| Encryption::named(state.as_str()?));
-        state.unwrap_or_default()
+        state.unwrap_or(Encryption::Off)
     }
 
     /// Whether the file says how to check its health.

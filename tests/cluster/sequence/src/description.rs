@@ -32,6 +32,9 @@ pub(crate) struct Description {
     pub(crate) backup_days: Option<usize>,
     /// A team that upgrades Lurus keeps the description that it has.
     pub(crate) has_released_template: bool,
+    /// What replaces the template's encryption: `default` or `off`.
+    #[serde(default)]
+    pub(crate) encryption: Option<String>,
     /// Whether PostgreSQL still waits for the step `debian`.
     #[serde(default)]
     pub(crate) has_older_debian: bool,
@@ -124,6 +127,11 @@ impl Description {
         if self.has_released_template {
             text += "template released\n";
         }
+        text.extend(
+            self.encryption
+                .iter()
+                .map(|it| format!("encryption {it}\n")),
+        );
         if self.has_uploads {
             text += &format!("bucket {BUCKET}\n");
         }

@@ -47,7 +47,14 @@ outdated_for_compose() {
 }
 
 image_of() { docker inspect --format '{{.Config.Image}}' "lurus-shop-$1-1"; }
-etcd() { inside "$1" etcdctl "--endpoints=https://$(hostname -I | cut -d ' ' -f 1):2379" "${@:2}"; }
+etcd() {
+    local scheme
+    scheme=$(docker inspect --format '{{if index .Config.Labels "lurus.encryption"}}https{{else}}http{{end}}' "lurus-shop-$1-1")
+    inside "$1" etcdctl "--endpoints=$scheme://$(hostname -I | cut -d ' ' -f 1):2379" "${@:2}"
+}
+
+# The state of each member that has a certificate.
+encryption() { containers --format $'{{.Label "com.docker.compose.service"}}\t{{.Label "lurus.encryption"}}'; }
 patroni() { inside "$1" patronictl -c /etc/patroni/patroni.yml "${@:2}"; }
 newest_backup() { inside "$1" pgbackrest info --output=json | grep -oP '"stop":\K\d+' | sort -n | tail -n 1; }
 backup_retention() { inside backups-1 grep ^repo1-retention-full= /etc/backups/pgbackrest.conf; }

@@ -40,9 +40,12 @@ pub(crate) fn prepare(site: &mut Site, operation: &Operation) -> Result<Intent> 
     let mut next = site.description.clone();
     let unused = site.machines.next_host().0;
     match operation {
-        Operation::Upgrade => {
+        Operation::Upgrade | Operation::UpgradePlaintext => {
             ensure!(site.is_released, "begin the list with `start-released`");
             site.is_released = false;
+            if *operation == Operation::UpgradePlaintext {
+                next.encryption = Some("off".to_owned());
+            }
             site.machines.forget_built_image()?;
             site.change_clone()?;
         }
@@ -133,6 +136,7 @@ pub(crate) fn prepare(site: &mut Site, operation: &Operation) -> Result<Intent> 
         // These have run before the clients.
         Operation::Start
         | Operation::StartReleased
+        | Operation::StartPlaintext
         | Operation::StartRented
         | Operation::StartAlone
         | Operation::Fill { .. }

@@ -52,7 +52,9 @@ impl Site {
         let (is_released, is_rented) = (
             matches!(
                 start,
-                Operation::StartReleased | Operation::StartLightReleased
+                Operation::StartReleased
+                    | Operation::StartPlaintext
+                    | Operation::StartLightReleased
             ),
             *start == Operation::StartRented,
         );
@@ -63,6 +65,7 @@ impl Site {
             description: Description {
                 hosts: hosts.clone(),
                 has_released_template: is_released,
+                encryption: (*start == Operation::StartPlaintext).then(|| "default".to_owned()),
                 is_light: start.starts_light(),
                 has_uploads,
                 has_older_pins: has(Operation::Pins),

@@ -18,6 +18,8 @@ pub(crate) enum Operation {
     Start,
     /// The same with the last release of Lurus
     StartReleased,
+    /// The same with that release's default encryption, which is none
+    StartPlaintext,
     /// Deploy it onto one host, which has a public and a private interface, as all later ones
     StartRented,
     /// Deploy it onto one host, with uploads, an off-site copy and unsealed secrets
@@ -28,6 +30,8 @@ pub(crate) enum Operation {
     StartLightReleased,
     /// Roll out this version of Lurus, from a clone that has only a key
     Upgrade,
+    /// The same, with `Encryption::Off` written out
+    UpgradePlaintext,
     /// Release the application, with a migration
     Release,
     /// Release a version that never becomes ready, and revert it
@@ -304,6 +308,7 @@ impl Operation {
             self,
             Self::Start
                 | Self::StartReleased
+                | Self::StartPlaintext
                 | Self::StartRented
                 | Self::StartAlone
                 | Self::StartLight

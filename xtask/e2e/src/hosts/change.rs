@@ -2,15 +2,18 @@
 //!
 //! In: a description, and a folder that the hosts can read. Out: its files before and after a [`Change`].
 
-use anyhow::{Context as _, Result};
+use anyhow::{Context as _, Error, Result};
 use camino::{Utf8Path, Utf8PathBuf};
 use fs_err as fs;
-use lurus_commands::tool::Files;
+use lurus_commands::tool::{Arguments, Files};
 use lurus_spec::Compiled;
-use lurus_spec::component::Cluster;
+use lurus_spec::component::{Cluster, Speaks};
+use lurus_spec::model::{Encryption, Setting};
 use lurus_spec::plan::{Act, Plan, Platform as _};
 use lurus_spec::targets::Target as _;
+use lurus_spec::targets::compose::ComposeService;
 use lurus_spec::targets::hosts::Hosts;
+use lurus_spec::yaml;
 
 use super::site::hosts;
 use super::{COMPOSE, PROVIDED};
@@ -65,6 +68,37 @@ pub(super) struct Change {
     pub(super) shown: Vec<Line>,
     /// The output of these commands after the change.
     pub(super) answer: &'static str,
+}
+
+/// Leaves each store as encrypted as the files of `--from` have it, because the same clients write before and after the upgrade.
+pub(crate) fn keep_older_encryption(cluster: &mut Cluster, arguments: &Arguments) -> Result<()> {
+    let Some(from) = &arguments.from else {
+        return Ok(());
+    };
+    let from = from.join(cluster.known_as().value.as_str());
+    let mut services = Vec::new();
+    for host in cluster.inventory.hosts() {
+        let file = from
+            .join(Hosts.name())
+            .join(host.name.as_str())
+            .join(COMPOSE);
+        if file.exists() {
+            let file = yaml::value(&fs::read_to_string(file)?).map_err(Error::msg)?;
+            let own = file["services"].as_object().into_iter().flatten();
+            services.extend(own.map(|(_, service)| ComposeService(service.clone())));
+        }
+    }
+    let stores = cluster.components.iter();
+    for store in stores.filter(|store| store.speaks() == Speaks::Tls) {
+        let name = &store.meta().name;
+        let members = services.iter();
+        let members = members.filter(|one| one.component() == Some(name.value.as_str()));
+        let state: Option<Encryption> = members.map(ComposeService::encryption).max();
+        let state =
+            state.map(|state| (name.value.clone(), Setting::new(state, name.origin.clone())));
+        cluster.encryption_of.extend(state);
+    }
+    Ok(())
 }
 
 /// Copies the older files of each host from `from` into `folder`, and returns the upgrade to today's files.

@@ -297,7 +297,7 @@ fn changes(compiled: &Compiled, comparison: &Comparison) -> Vec<Change> {
 fn changes_encryption(change: &Change) -> bool {
     let state = |said: &Option<String>| said.as_deref().and_then(Encryption::named);
     let [before, after] =
-        [&change.before, &change.after].map(|said| state(said).unwrap_or_default());
+        [&change.before, &change.after].map(|said| state(said).unwrap_or(Encryption::Off));
     change.option == ENCRYPTION && before != after
 }
 

@@ -65,7 +65,7 @@ impl Files {
         let mut clusters = description::clusters(&self.0, name).map_err(Refusal)?;
         clusters.retain(|cluster| name.is_some() || cluster.is_for(&Local));
         for cluster in &mut clusters {
-            cluster.skips_team_rules = true;
+            cluster.is_variant = true;
         }
         // The hosts of the test have no systemd.
         Ok(Vec::from_iter(

@@ -11,7 +11,7 @@ use crate::product::postgres::citus::Citus;
 use crate::product::postgres::common::image::{Base, CITUS, POSTGRES, release};
 use crate::product::postgres::patroni::Patroni;
 use crate::product::postgres::streaming::Streaming;
-use crate::report::Report;
+use crate::report::{Diagnostic, Report};
 
 /// The oldest release of Patroni that the configuration supports, and the newest major version.
 const OLDEST: [u64; 2] = [3, 2];
@@ -41,7 +41,10 @@ and pass its reference to Patroni:
     cluster.add(Patroni::new(…).etcd(&etcd));
 
 If you have an etcd cluster already, name its members with `.etcd_at(…)`. Two etcd clusters would elect one primary each, so
-use one of them.",
+use one of them.
+
+Patroni reaches an external etcd with TLS, and verifies it with `.etcd_ca(…)`. It presents a certificate from the cluster's CA, so add
+that CA to etcd's `--trusted-ca-file`. For plaintext, write `http://` before every address.",
     source: "Patroni 3.2, patroni/dcs: a configuration without a store is refused",
     check: Check::Described(store),
 };
@@ -176,6 +179,43 @@ fn members_of(view: &View<'_>, patroni: &Patroni, group: &Group, report: &mut Re
     }
 }
 
+/// Patroni has one protocol for all members of etcd, and verifies none without a CA.
+fn external_tls(patroni: &Patroni, view: &View<'_>) -> Option<Diagnostic> {
+    let name = &patroni.meta.name.value;
+    if view.has_refused(name, "etcd_at") || view.has_refused(name, "etcd_ca") {
+        return None;
+    }
+    let [tls, plain] = [true, false].map(|is_encrypted| {
+        let mut members = patroni.etcd_outside.iter();
+        members.find(|set| set.value.is_encrypted() == is_encrypted)
+    });
+    match (tls, plain, &patroni.etcd_ca) {
+        (Some(tls), Some(plain), _) => Some(
+            STORE
+                .error(format!("`{name}` cannot reach its etcd both with and without TLS"))
+                .primary(tls.origin.clone(), "TLS")
+                .primary(plain.origin.clone(), "plaintext")
+                .help("write `http://` before every address, or before none"),
+        ),
+        (Some(tls), None, None) => Some(
+            STORE
+                .error(format!("`{name}` has no CA to verify its external etcd"))
+                .primary(tls.origin.clone(), "Patroni connects with TLS and a client certificate")
+                .help(format!(
+                    "add `.etcd_ca(include_str!(\"etcd-ca.pem\"))`, and let that etcd trust the cluster's CA; or, for plaintext without a login, write `.etcd_at(\"http://{}\")`",
+                    tls.value
+                )),
+        ),
+        (None, _, Some(ca)) => Some(
+            STORE
+                .error(format!("`{name}` reaches no external etcd with TLS"))
+                .primary(ca.origin.clone(), "this would verify nothing")
+                .help("remove `.etcd_ca(…)`, or write `.etcd_at(…)` without `http://`"),
+        ),
+        (Some(_), None, Some(_)) | (None, _, None) => None,
+    }
+}
+
 fn store(view: &View<'_>, report: &mut Report) {
     for Kept { patroni, .. } in kept(view) {
         let name = &patroni.meta.name;
@@ -191,6 +231,7 @@ fn store(view: &View<'_>, report: &mut Report) {
                     .help("remove `.etcd(…)` or `.etcd_at(…)`"),
             );
         }
+        report.extend(external_tls(&patroni, view));
         let is_given = patroni.etcd.is_some() || !patroni.etcd_outside.is_empty();
         if !is_given && !view.has_refused(&name.value, "etcd_at") {
             report.push(

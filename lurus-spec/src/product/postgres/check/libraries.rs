@@ -32,7 +32,7 @@ pub(super) fn of_providers(rule: &Rule, server: &Server<'_>, report: &mut Report
         };
         let help = match setting {
             "force_ssl" => {
-                "remove it; `.encryption(Encryption::Required)` on the cluster requires TLS"
+                "remove it; the server requires TLS unless the cluster's `.encryption(…)` says otherwise"
             }
             "logical_replication" | "logical_decoding" => {
                 "remove it; `.logical_slot(…)` of `Patroni` enables logical decoding"

@@ -33,7 +33,9 @@ use crate::product::postgres::common::{
     Contents, ParameterName, Postgres, REST, SQL, Scheme, Server, ServerParameter, SqlDatabase,
     SqlName, SqlUser, UPGRADE, archive, observe as postgres, refused, settings, tls,
 };
-use crate::product::postgres::patroni::{self, EtcdAddress, Patroni, changes, with_elections};
+use crate::product::postgres::patroni::{
+    self, EtcdAddress, EtcdCa, Patroni, changes, with_elections,
+};
 use crate::report::Origin;
 use crate::words::Words;
 
@@ -132,6 +134,7 @@ impl Citus {
             meta: self.meta.clone(),
             etcd: self.etcd.clone(),
             etcd_outside: self.etcd_outside.clone(),
+            etcd_ca: self.etcd_ca.clone(),
             databases: self.databases.clone(),
             roles: self.roles.clone(),
             users: self.users.clone(),

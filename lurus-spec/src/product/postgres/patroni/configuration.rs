@@ -8,7 +8,7 @@ use crate::model::Encryption;
 use crate::plan::{Symbol, Tls};
 use crate::product::postgres::common::image::installed;
 use crate::product::postgres::common::{REST, SQL, archive, settings, tls};
-use crate::product::postgres::patroni::{Patroni, Servers, major, slots};
+use crate::product::postgres::patroni::{EtcdCa, Patroni, Servers, major, slots};
 use crate::yaml::{Node, map, seq};
 
 /// Where the configuration is mounted.
@@ -71,7 +71,9 @@ pub(super) fn configuration(
     let store = patroni.etcd.as_ref().filter(|_| platform.is_none());
     let store = store.map(|etcd| lowering.addresses(group, &etcd.value.client()));
     let outside = patroni.etcd_outside.iter();
-    let outside: Vec<String> = outside.map(|etcd| etcd.value.to_string()).collect();
+    let outside: Vec<String> = outside
+        .map(|etcd| etcd.value.without_scheme().to_owned())
+        .collect();
     // Others use that etcd too, and every target of this cluster does.
     let (store, folder) = match outside.is_empty() {
         true => (store, "/service/".to_owned()),
@@ -85,11 +87,15 @@ pub(super) fn configuration(
     let state = patroni.encryption(&lowering.site);
     let of_store = patroni.encryption_of_store(&lowering.site);
     let used = |value: &'static str| state.is_used().then_some(value);
+    let authority = match patroni.etcd_ca {
+        Some(_) => format!("{MOUNT}/{}", EtcdCa::FILE),
+        None => Tls::AUTHORITY.to_owned(),
+    };
     // After the first contact, Patroni uses the addresses that etcd names, so it trusts the authority a step before it is told to.
     let store = store.map(|hosts| {
         map([("hosts", seq(hosts))])
             .with_some("protocol", of_store.is_used().then_some("https"))
-            .with_some("cacert", of_store.is_served().then_some(Tls::AUTHORITY))
+            .with_some("cacert", of_store.is_served().then_some(authority))
     });
     // A member verifies its peers only if it has a client certificate. But then its plain HTTP requests fail (Patroni passes
     // `assert_hostname` to them), and standbys that cannot ask each other elect no primary. So it waits until all peers serve HTTPS.

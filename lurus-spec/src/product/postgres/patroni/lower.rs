@@ -20,7 +20,7 @@ use crate::product::postgres::common::{
 use crate::product::postgres::patroni::configuration::{
     FILE, MOUNT, PATH, bootstrap, configuration, lock, own, platform, quorum, scheme, scope,
 };
-use crate::product::postgres::patroni::{Patroni, Servers, cost, major, move_in, timers};
+use crate::product::postgres::patroni::{EtcdCa, Patroni, Servers, cost, major, move_in, timers};
 use crate::words::Words;
 use crate::yaml::Node;
 
@@ -149,6 +149,13 @@ pub(in crate::product) fn members(
     // Also without logical slots: a running container gets no further files.
     let published = Body::Lines(include_str!("published.sh").into());
     let published = ConfigFile::new("published.sh", published, Cost::Nothing);
+    let etcd_ca = patroni.etcd_ca.iter().map(|ca| {
+        ConfigFile::new(
+            EtcdCa::FILE,
+            Body::Verbatim(ca.value.0.to_string()),
+            Cost::Restart,
+        )
+    });
     let [_, pause, _] = patroni.times(&lowering.site).map(|time| time.value);
     let state = patroni.encryption(&lowering.site);
     let of_store = patroni.encryption_of_store(&lowering.site);
@@ -169,6 +176,7 @@ pub(in crate::product) fn members(
                 .chain(kept)
                 .chain(unsharded)
                 .chain([published])
+                .chain(etcd_ca)
                 .chain(major::files(patroni, servers.base, &lowering.site))
                 .collect(),
         }],

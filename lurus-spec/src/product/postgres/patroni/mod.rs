@@ -63,6 +63,7 @@ pub(super) use options::with_elections;
 pub(super) use servers::{Servers, Share};
 pub(super) use slots::SLOTS;
 pub use store::EtcdAddress;
+pub(super) use store::EtcdCa;
 
 with_elections! {
     archive_port = "8432";
@@ -143,8 +144,11 @@ impl Patroni {
         site.encryption(&self.meta.name.value)
     }
 
-    /// How far the etcd of the cluster is encrypted, if members elect there.
+    /// How far the etcd in which members elect is encrypted.
     fn encryption_of_store(&self, site: &Site<'_>) -> Encryption {
+        if self.etcd_outside.iter().any(|set| set.value.is_encrypted()) {
+            return Encryption::Required;
+        }
         let store = self
             .etcd
             .as_ref()

@@ -12,7 +12,8 @@ macro_rules! with_elections {
                 #[option(default = "none", cost = "procedure", manual, call = ".etcd(&etcd)")]
                 pub(super) etcd: Option<Setting<EtcdRef>>,
                 /// A member of an existing, external etcd cluster, instead of `.etcd(…)`. Each call adds one. Patroni connects
-                /// without TLS or authentication. Each target has its own key prefix there, so a local cluster never joins the
+                /// with TLS and a client certificate from the cluster's CA, which that etcd has to trust; `http://` before the address
+                /// means plaintext without a login. Each target has its own key prefix there, so a local cluster never joins the
                 /// members on the hosts.
                 #[option(
                     each = "etcd_at",
@@ -21,6 +22,14 @@ macro_rules! with_elections {
                     call = r#".etcd_at("10.0.5.21:2379")"#
                 )]
                 pub(super) etcd_outside: Vec<Setting<EtcdAddress>>,
+                /// The CA certificates with which Patroni verifies the members of `.etcd_at(…)`, in PEM format.
+                #[option(
+                    default = "none",
+                    cost = "restart",
+                    manual,
+                    call = r#".etcd_ca("-----BEGIN CERTIFICATE-----…")"#
+                )]
+                pub(super) etcd_ca: Option<Setting<EtcdCa>>,
                 /// Time until the leader lock expires if the primary does not renew it, in whole seconds, at least 20. Prefer
                 /// `survives_within(…)`, which derives this and the next two options where there is quorum commit.
                 #[option(default_value = "30s", cost = "procedure")]
@@ -54,6 +63,19 @@ macro_rules! with_elections {
         }
 
         impl $product {
+            /// Verifies the members of the external etcd with these CA certificates: `.etcd_ca(include_str!("etcd-ca.pem"))`.
+            #[track_caller]
+            #[must_use]
+            pub fn etcd_ca(
+                mut self,
+                pem: impl Into<crate::literal::Input<crate::product::postgres::SourceCa>>,
+            ) -> Self {
+                let (refused, origin) = (&mut self.meta.refused, Origin::caller());
+                let pem = crate::model::accept(refused, "etcd_ca", pem.into(), origin.clone());
+                self.etcd_ca = pem.map(|pem| Setting::new(EtcdCa(pem), origin));
+                self
+            }
+
             /// Elects the primary in this etcd cluster.
             #[track_caller]
             #[must_use]

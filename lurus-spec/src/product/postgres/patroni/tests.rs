@@ -290,8 +290,8 @@ fn an_etcd_that_exists_is_used_by_each_target_for_itself() {
     let mut cluster = cluster();
     let pg = Patroni::new("pg").on(NODES).database("lurus");
     let pg = pg
-        .etcd_at("10.0.5.21:2379")
-        .etcd_at("etcd-2.example.com:2379");
+        .etcd_at("http://10.0.5.21:2379")
+        .etcd_at("http://etcd-2.example.com:2379");
     let pg = cluster.add(pg);
     cluster.add(HaProxy::new("haproxy").on(NODES).postgres(&pg));
     let hosts = "etcd3:\n  hosts:\n    - \"10.0.5.21:2379\"\n    - \"etcd-2.example.com:2379\"\n";
@@ -308,6 +308,49 @@ fn an_etcd_that_exists_is_used_by_each_target_for_itself() {
     assert!(
         called.iter().any(|one| one.from.as_str() == "pg"),
         "{called:?}"
+    );
+}
+
+#[test]
+fn an_external_etcd_is_reached_with_tls_and_a_client_certificate() {
+    const CA: &str = "-----BEGIN CERTIFICATE-----\nAA\n";
+    let with = |pg: Patroni| {
+        let mut cluster = cluster();
+        let pg = cluster.add(pg.on(NODES).database("lurus"));
+        cluster.add(HaProxy::new("haproxy").on(NODES).postgres(&pg));
+        cluster
+    };
+    let at = |address: &str| Patroni::new("pg").etcd_at(address);
+    let (tls, plain) = ("10.0.5.21:2379", "http://10.0.5.22:2379");
+    for refused in [
+        at(tls),
+        at(plain).etcd_ca(CA),
+        at(tls).etcd_at(plain).etcd_ca(CA),
+    ] {
+        assert_eq!(crate::fixture::codes(&with(refused)), ["error L0408"]);
+    }
+    let cluster = with(at(tls).etcd_ca(CA));
+    let read = |name| {
+        file(
+            &cluster,
+            &format!("hosts/node-1/config/pg-1/patroni/{name}"),
+        )
+    };
+    let verified = "  protocol: https\n  cacert: /etc/patroni/etcd-ca.crt\n";
+    assert!(read("patroni.yml").contains(verified));
+    assert!(read("etcd-ca.crt").contains(CA));
+    let plan = plan(&cluster, "hosts");
+    let members = plan
+        .workloads
+        .iter()
+        .find(|one| one.name.as_str() == "pg")
+        .unwrap();
+    assert!(members.tls.as_ref().unwrap().serves.is_some());
+    assert!(
+        members
+            .env
+            .keys()
+            .any(|name| name.as_str() == "PATRONI_ETCD3_KEY")
     );
 }
 

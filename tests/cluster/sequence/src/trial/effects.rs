@@ -148,6 +148,17 @@ impl Trial<'_> {
                 !log.contains(" missing"),
                 "the WAL archive has a gap:\n{log}"
             );
+        } else if matches!(operation, Operation::Upgrade | Operation::UpgradePlaintext)
+            && let Some(written) = &self.site.description.encryption
+        {
+            let of_pg = if written == "off" { "off" } else { "required" };
+            for (store, state) in [("etcd", "required"), ("pg", of_pg)] {
+                for (member, host) in self.site.description.members(store) {
+                    let found = self.site.machines.facts(host, &["encryption"])?;
+                    let found = found.get(&member).map(String::as_str);
+                    ensure!(found == Some(state), "{member} is {found:?}, not {state}");
+                }
+            }
         } else if *operation == Operation::ShorterBackups {
             let shown = "allowed danger to data: backups keep";
             ensure!(
