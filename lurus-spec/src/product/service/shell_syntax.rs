@@ -14,7 +14,7 @@ In a variable, write the value itself, or join values with `+`. Run a command in
 
     .env("TZ", "UTC")
     .command(["sh", "-c", "exec shop serve --port $PORT"])
-    .migrate(["sh", "-c", "shop migrate --database \"$DATABASE_URL\" && shop seed"])
+    .migrate(["sh", "-c", "shop migrate && shop seed"])
 
 Some programs, such as those built on Spring, substitute variables themselves. Then add `.accept("L1253", "the reason")`."#,
     source: "POSIX, execve(): arguments and environment are passed unchanged",
