@@ -16,7 +16,7 @@ allow_skip '^minimal: .*\(mocks answer' "neither Debian nor conda-forge has them
 if grep -q clickhouse-1 "generated/$cluster/local/clients.json"; then unseen=(--unseen clickhouse-1 --unseen new-api-1); fi
 
 # The images of the clusters, of the tests' own, of a new repository and of the last release. 0.5.0 has PostgreSQL on Debian 12.
-pinned=(spec/images.toml tests/spec/images.toml xtask/lurus/template/spec/images.toml xtask/e2e/src/recovery/images.toml tests/cluster/life.toml tests/compiler/images/pins.toml
+pinned=(spec/images.toml tests/spec/images.toml xtask/lurus/template/spec/images.toml tests/cluster/recovery/images.toml tests/cluster/life.toml tests/compiler/images/pins.toml
     tests/frozen/spec/images.toml tests/releases/{82207c0,23861955}/spec/images.toml)
 # The pin of 0.2.0, whose clusters `upgrade_tls` and `encryption` upgrade.
 released_nats=nats:2.14.10

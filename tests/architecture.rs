@@ -491,7 +491,7 @@ fn no_package_depends_on_the_clusters_of_this_repository() {
     // The long test that starts the example takes it through the one function that every description has.
     for file in sources(Path::new("../tests/cluster")) {
         let text = fs::read_to_string(&file).expect("a source is UTF-8");
-        let rest = text.replace("lurus_example::clusters()", "");
+        let rest = text.replace("lurus_example::clusters", "");
         assert!(!rest.contains("lurus_example"), "{file:?}");
     }
     assert!(read > 10, "only {read} manifests were read");

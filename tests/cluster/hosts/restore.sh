@@ -67,7 +67,7 @@ released_backups() {
 
 first_start() {
     local s3
-    s3=$(sed -n 's/^store = "\(.*\)"/\1/p' xtask/e2e/src/recovery/images.toml)
+    s3=$(sed -n 's/^store = "\(.*\)"/\1/p' tests/cluster/recovery/images.toml)
     printf '%s\n' "FROM $(pinned web)" "RUN mkdir /uploads && chown 10001:10001 /uploads" | docker build --quiet --tag lurus-test/gallery:1 -
     describe "BUCKET_URL=$bucket" GALLERY_IMAGE=lurus-test/gallery:1 \
         "NATS_IMAGE=$(sed -n 's/^nats = "\(.*\)"/\1/p' spec/images.toml)" "CLICKHOUSE_IMAGE=$(sed -n 's/^clickhouse = "\(.*\)"/\1/p' spec/images.toml)"

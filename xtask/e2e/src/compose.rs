@@ -14,7 +14,7 @@ use lurus_spec::targets::compose::{Container, ServiceKind, shortfalls};
 use tokio::process::Command;
 
 use self::health::Asked;
-pub(crate) use self::health::NEVER;
+pub use self::health::NEVER;
 use crate::layout::Layout;
 use crate::patience;
 use crate::process;
@@ -120,7 +120,7 @@ impl Project {
         Ok(())
     }
 
-    pub(crate) fn name(&self) -> &str {
+    pub fn name(&self) -> &str {
         &self.name
     }
 

@@ -47,7 +47,7 @@ use crate::watch::Watch;
 #[command(
     name = "cargo xtask e2e CLUSTER --",
     version,
-    after_help = "Examples:\n  cargo xtask e2e minimal -- --keep --bound-up 600\n  cargo xtask e2e minimal -- --recovery"
+    after_help = "Examples:\n  cargo xtask e2e minimal -- --keep --bound-up 600"
 )]
 pub struct Options {
     /// A further compose file, which overrides those before it

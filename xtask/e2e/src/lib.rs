@@ -18,7 +18,6 @@
 
 pub use drill::first_use::{check_monitoring, prepare, use_services};
 pub use program::{on_host, run};
-pub use recovery::recovery_command;
 
 // What the tests of Lurus use for clusters that no description has.
 pub mod application;
@@ -31,12 +30,14 @@ pub mod foreground;
 pub mod images;
 pub mod lane;
 pub mod lock;
+pub mod log_store;
 pub mod patience;
 pub mod process;
 pub mod score;
 pub mod service;
 pub mod shell;
 pub mod table;
+pub mod tls;
 
 mod cache;
 mod catalogue;
@@ -45,8 +46,5 @@ mod hosts;
 mod http;
 mod layout;
 mod ledger;
-mod log_store;
 mod program;
-mod recovery;
-mod tls;
 mod watch;

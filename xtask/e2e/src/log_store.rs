@@ -11,8 +11,8 @@ use crate::service::CheckResult;
 use crate::tls::Trust;
 
 /// A log store with its users.
-pub(crate) struct LogStore {
-    pub(crate) entry: contract::ClickHouse,
+pub struct LogStore {
+    pub entry: contract::ClickHouse,
     writer: User,
     reader: User,
     trust: Trust,
@@ -36,11 +36,7 @@ const UNKNOWN: &[&str] = &["192", "516"];
 const LINE: &str = "lurus-e2e";
 
 impl LogStore {
-    pub(crate) fn new(
-        entry: &contract::ClickHouse,
-        secrets: &EnvFile,
-        trust: &Trust,
-    ) -> Result<Self> {
+    pub fn new(entry: &contract::ClickHouse, secrets: &EnvFile, trust: &Trust) -> Result<Self> {
         let user = |user: &contract::User| -> Result<User> {
             Ok(User {
                 name: user.user.clone(),
@@ -56,7 +52,7 @@ impl LogStore {
     }
 
     /// Writes a line through each started member and reads it, and checks that forbidden actions are refused.
-    pub(crate) async fn exercise(&self, has: impl Fn(&str) -> bool) -> Vec<CheckResult> {
+    pub async fn exercise(&self, has: impl Fn(&str) -> bool) -> Vec<CheckResult> {
         let Self { entry, reader, .. } = self;
         let (writes, reads) = (&entry.writer.user, &reader.name);
         let mut steps = Vec::new();
@@ -84,7 +80,7 @@ impl LogStore {
     }
 
     /// Checks that each written line is still there exactly once.
-    pub(crate) async fn read_back(&self, has: impl Fn(&str) -> bool) -> Result<()> {
+    pub async fn read_back(&self, has: impl Fn(&str) -> bool) -> Result<()> {
         for member in self.started(has) {
             let at = self.trust.http(member.address.socket(), self.entry.tls)?;
             self.read(&at, &member.service).await?;

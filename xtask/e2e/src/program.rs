@@ -5,8 +5,8 @@ use std::process::ExitCode;
 use clap::Parser;
 use lurus_commands::tool::{Arguments, Files, Refusal};
 
+use crate::drill;
 use crate::hosts::{self, agent};
-use crate::{drill, recovery};
 
 /// Tests what the arguments of `cargo xtask e2e` name. Returns whether every check passed.
 ///
@@ -21,9 +21,6 @@ pub fn run(files: &Files, arguments: &Arguments) -> Result<bool, Refusal> {
 
 #[tokio::main]
 async fn tested(files: &Files, arguments: &Arguments) -> anyhow::Result<bool> {
-    if arguments.rest.iter().any(|word| word == recovery::ASKED) {
-        return recovery::run(files, arguments).await;
-    }
     let mut passed = true;
     for mut cluster in files.clusters(arguments.cluster.as_deref())? {
         hosts::keep_older_encryption(&mut cluster, arguments)?;
@@ -39,7 +36,6 @@ async fn tested(files: &Files, arguments: &Arguments) -> anyhow::Result<bool> {
 /// Reads what follows `--` on the command line.
 pub(crate) fn rest<T: Parser>(arguments: &Arguments) -> T {
     let words = arguments.rest.iter().map(String::as_str);
-    let words = words.filter(|word| *word != recovery::ASKED);
     T::parse_from(["e2e"].into_iter().chain(words))
 }
 
@@ -70,7 +66,6 @@ mod tests {
     #[test]
     fn the_command_lines_are_consistent() {
         agent::Options::command().debug_assert();
-        recovery::Options::command().debug_assert();
         drill::Options::command().debug_assert();
         hosts::Options::command().debug_assert();
     }

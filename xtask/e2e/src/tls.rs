@@ -18,14 +18,14 @@ use crate::http::{Authority, Client};
 
 /// The authority of the cluster. It is read for each connection, because it may be replaced.
 #[derive(Clone)]
-pub(crate) struct Trust {
+pub struct Trust {
     directory: PathBuf,
     /// Members still speak TLS for a while after a description without it has removed the file.
     last: Arc<Mutex<Option<Vec<u8>>>>,
 }
 
 impl Trust {
-    pub(crate) fn new(directory: &Path) -> Self {
+    pub fn new(directory: &Path) -> Self {
         Self {
             directory: directory.to_owned(),
             last: Arc::default(),

@@ -22,10 +22,6 @@ pub fn run(clusters: fn() -> Vec<Cluster>) -> ExitCode {
     if let Some(code) = lurus_e2e::on_host() {
         return code;
     }
-    #[cfg(feature = "e2e")]
-    if let Some(code) = lurus_e2e::recovery_command(spec) {
-        return code;
-    }
     if let Err(why) = crate::checkout::settle("run") {
         eprintln!("error: {why}");
         return ExitCode::FAILURE;

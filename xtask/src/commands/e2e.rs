@@ -30,7 +30,6 @@ Examples:
   cargo xtask e2e shop --hosts --only etcd,pg,haproxy -- --no-faults
   cargo xtask e2e shop --hosts --from ../last-release/generated
   cargo xtask e2e shop -- --keep --bound-up 600
-  cargo xtask e2e shop -- --recovery
 
 Real clients write to every store, send requests through the edge and read event streams while members are killed:
 leaders, followers, monitoring, and then each layer that a request passes through. Tables at the end show the downtime of
@@ -40,12 +39,6 @@ With --hosts, every host of the cluster has its own network, disk and Docker dae
 folder. The test starts the cluster as `rollout` does, and runs the runbook's checks unchanged. It then rolls out one changed
 value of the description. Finally it cuts off and kills each host as a whole, while clients on the other
 hosts and outside keep working.
-
-With `-- --recovery`, only the stores and their backups are started. Clients write while a table is dropped, a database is
-damaged, the backup repository is unreachable for 90 seconds, a primary is killed during its backup, and a host is lost with everything on it.
-PostgreSQL once drops WAL segments, as it does when its disk is full. The backup of a Redis Cluster is
-restored into one with more shards. Then the backups move into a bucket, and every volume is deleted. The table and the database
-are restored with `restore`, and the site by hand. A table compares the data loss and the restore time with the cluster's RPO and RTO.
 
 Images that have a generated Dockerfile are built first, so the test runs what hosts run.
 

@@ -19,7 +19,7 @@ use super::Engine;
 use crate::layout::Layout;
 
 /// An interval with which the engine makes no check during a run.
-pub(crate) const NEVER: &str = "24h";
+pub const NEVER: &str = "24h";
 
 /// The time limit for one check, whatever its own limit is.
 const CHECK: Duration = Duration::from_secs(10);

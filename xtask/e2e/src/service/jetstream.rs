@@ -145,7 +145,7 @@ impl JetStream {
     }
 
     /// Publishes to many other subjects until the stream has nine tenths of what it may hold. Returns how many there are.
-    pub(crate) async fn fill(&self) -> Result<i64> {
+    pub async fn fill(&self) -> Result<i64> {
         let room = self.stream().await?.cached_info().config.max_bytes;
         let subjects = room / 10 * 9 / LARGE;
         let context = self.clone().open().await?;

@@ -6,12 +6,12 @@
 use std::time::Instant;
 
 use anyhow::Result;
+use lurus_e2e::drill::INTERVAL;
+use lurus_e2e::lane::{self, Lane};
+use lurus_e2e::patience;
 
 use super::Trial;
 use super::claims::Host;
-use crate::drill::INTERVAL;
-use crate::lane::{self, Lane};
-use crate::patience;
 
 impl Trial {
     /// Deletes every container and every volume of a host, and brings its members back as the runbook says.

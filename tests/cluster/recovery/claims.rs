@@ -4,9 +4,8 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
-
-use crate::book::RunbookStep;
-use crate::score::show;
+use lurus_e2e::book::RunbookStep;
+use lurus_e2e::score::show;
 
 /// The claims of a cluster, with the commands that prove them.
 #[derive(Debug)]

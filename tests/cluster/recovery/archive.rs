@@ -6,10 +6,9 @@
 use std::collections::BTreeSet;
 
 use anyhow::{Context as _, Result, ensure};
-
-use crate::compose::{Inside, Project};
-use crate::contract;
-use crate::shell::LocalShell;
+use lurus_e2e::compose::{Inside, Project};
+use lurus_e2e::contract;
+use lurus_e2e::shell::LocalShell;
 
 /// A database whose log is archived.
 #[derive(Clone)]

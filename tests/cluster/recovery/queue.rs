@@ -6,10 +6,9 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result};
+use lurus_e2e::drill::read;
+use lurus_e2e::layout::Layout;
 use lurus_spec::targets::compose::programs::LINKED_CONFIG;
-
-use crate::drill::read;
-use crate::layout::Layout;
 
 /// The queue of a member that lets nothing wait.
 pub(super) struct Queue {

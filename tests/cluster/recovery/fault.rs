@@ -7,15 +7,14 @@ use std::slice::from_ref;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, ensure};
-use futures_util::future::join;
+use lurus_e2e::drill::INTERVAL;
+use lurus_e2e::patience;
+use lurus_e2e::shell::LINE;
 
 use super::Trial;
 use super::archive::{Database, after_hole};
 use super::database::LATER;
 use super::queue::Queue;
-use crate::drill::INTERVAL;
-use crate::patience;
-use crate::shell::LINE;
 
 /// How long the repository is away: longer than the timeouts of pgBackRest and the pause of PostgreSQL's archiver, of a minute each.
 const AWAY: Duration = Duration::from_secs(90);
@@ -109,7 +108,7 @@ impl Trial {
             patience::until("a backup begins", BEGINS, INTERVAL / 5, begun).await?;
             self.project.kill(from_ref(&primary)).await
         };
-        let both = join(killed, self.shell.types(&copy));
+        let both = async { tokio::join!(killed, self.shell.types(&copy)) };
         let (killed, copied) = self.marks.during(&self.lanes, both).await;
         let said = || match &copied {
             Ok(printed) => format!("the backup printed `{}`", printed.trim()),

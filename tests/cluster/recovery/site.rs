@@ -6,11 +6,11 @@
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, anyhow};
+use lurus_e2e::lane;
+use lurus_e2e::score::show;
 use lurus_spec::targets::compose::{ComposeService, ServiceKind};
 
 use super::Trial;
-use crate::lane;
-use crate::score::show;
 
 /// How long clients write after the last segment that the test asked for, beyond the claim: long enough that PostgreSQL has sent
 /// another one by itself.

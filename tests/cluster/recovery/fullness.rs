@@ -4,10 +4,10 @@
 //! In: the services of the cluster. Out: a stream with many subjects, and a Redis Cluster in which some keys expire soon.
 
 use anyhow::{Context as _, Result};
+use lurus_e2e::compose::Inside as _;
+use lurus_e2e::service::Service;
 
 use super::Trial;
-use crate::compose::Inside as _;
-use crate::service::Service;
 
 /// Fills one member of a Redis Cluster. Its argument is the port.
 const SCRIPT: &str = include_str!("fill.sh");

@@ -29,8 +29,21 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context as _, Result, ensure};
 use camino::Utf8Path;
-use clap::Parser;
-use lurus_commands::tool::{Arguments, Files};
+use lurus_commands::tool::Files;
+use lurus_e2e::book::RunbookStep;
+use lurus_e2e::compose::{Engine, Inside as _, LeftOut, Project, Volumes};
+use lurus_e2e::contract::{self, Clients};
+use lurus_e2e::drill::{Bounds, INTERVAL, interruptible, read};
+use lurus_e2e::env_file::EnvFile;
+use lurus_e2e::lane::{self, Lane};
+use lurus_e2e::lock::Lock;
+use lurus_e2e::log_store::LogStore;
+use lurus_e2e::patience;
+use lurus_e2e::score::Score;
+use lurus_e2e::service::{self, Hazard, Service};
+use lurus_e2e::shell::{LINE, LocalShell, filled};
+use lurus_e2e::table::table;
+use lurus_e2e::tls::Trust;
 use lurus_spec::plan::Platform as _;
 use lurus_spec::targets::local::Local;
 
@@ -40,26 +53,11 @@ use self::command::RestoreCommand;
 use self::loss::{Marks, Span};
 use self::metrics::Metrics;
 use self::prepared::prepare;
-use crate::book::RunbookStep;
-use crate::compose::{Engine, Inside as _, LeftOut, Project, Volumes};
-use crate::contract::{self, Clients};
-use crate::drill::{Bounds, INTERVAL, interruptible, read};
-use crate::env_file::EnvFile;
-use crate::lane::{self, Lane};
-use crate::lock::Lock;
-use crate::log_store::LogStore;
-use crate::patience;
-use crate::program::rest;
-use crate::score::Score;
-use crate::service::{self, Hazard, Service};
-use crate::shell::{LINE, LocalShell, filled};
-use crate::table::table;
-use crate::tls::Trust;
 
-/// Loses data in several ways while clients write, and restores it
-#[derive(Parser)]
-#[command(name = "cargo xtask e2e CLUSTER -- --recovery")]
+#[derive(clap::Args)]
 pub(crate) struct Options {
+    /// A cluster of the example
+    cluster: String,
     #[command(flatten)]
     bounds: Bounds,
     /// Keep the project running at the end, for inspection
@@ -67,8 +65,7 @@ pub(crate) struct Options {
     keep: bool,
 }
 
-pub use self::command::recovery_command;
-pub(crate) use self::prepared::ASKED;
+pub(crate) use self::command::as_xtask;
 
 /// The program that keeps the backups, where each of their tasks finds it.
 const PROGRAM: &str = "/var/lib/postgresql/data/program/backups.py";
@@ -106,11 +103,10 @@ struct Trial {
 }
 
 /// Runs the test and prints the result. It fails only when the run cannot start. Later errors are reported as failed checks.
-pub(crate) async fn run(files: &Files, arguments: &Arguments) -> Result<bool> {
-    let options: Options = rest(arguments);
+pub(crate) async fn run(files: &Files, options: &Options) -> Result<bool> {
     let directory = tempfile::Builder::new().prefix("lurus-e2e-").tempdir()?;
     let root = Utf8Path::from_path(directory.path()).context("its name is not UTF-8")?;
-    let (compiled, claims) = prepare(files, arguments, root)?;
+    let (compiled, claims) = prepare(files, &options.cluster, root)?;
     let folder = root.join("generated").join(compiled.name.as_str());
     let folder = folder.join(Local.name()).into_std_path_buf();
     let compose = folder.join("docker-compose.distributed.yml");

@@ -6,13 +6,13 @@
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, bail, ensure};
+use lurus_e2e::drill::INTERVAL;
+use lurus_e2e::patience;
+use lurus_e2e::score::show;
 use serde_json::json;
 
 use super::loss::Span;
 use super::{PROGRAM, READY, Trial};
-use crate::drill::INTERVAL;
-use crate::patience;
-use crate::score::show;
 
 /// The images that only this test uses, written as the other pins are.
 const IMAGES: &str = include_str!("images.toml");

@@ -6,12 +6,12 @@
 use std::time::Instant;
 
 use anyhow::{Context as _, Error, Result, ensure};
+use lurus_e2e::contract::{Clients, LocalAddress, RedisCluster};
+use lurus_e2e::service;
+use lurus_e2e::shell::LINE;
 use serde_json::json;
 
 use super::{Trial, WRITER};
-use crate::contract::{Clients, LocalAddress, RedisCluster};
-use crate::service;
-use crate::shell::LINE;
 
 /// The name of the other cluster among the services.
 const SERVICE: &str = "e2e-shards";

@@ -5,11 +5,11 @@
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, ensure};
+use lurus_e2e::lane;
+use lurus_e2e::shell::LINE;
 
 use super::Trial;
 use super::archive::{Database, TABLE};
-use crate::lane;
-use crate::shell::LINE;
 
 /// Longer than a second, because a recovery target is given in whole seconds.
 pub(super) const LATER: Duration = Duration::from_millis(1100);

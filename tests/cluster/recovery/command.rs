@@ -5,37 +5,32 @@
 
 use std::path::PathBuf;
 use std::process::ExitCode;
-use std::sync::OnceLock;
 
 use anyhow::{Result, ensure};
 use lurus_commands::Spec;
-use lurus_spec::component::Cluster;
+use lurus_e2e::process;
+use lurus_e2e::shell::LINE;
 use lurus_spec::targets::hosts::quoted;
 use tokio::process::Command;
 
 use super::prepared::for_test;
-use crate::process;
-use crate::shell::LINE;
 
 /// The first argument. No command has this name.
 const FOR_TEST: &str = "for-e2e-recovery";
 
 /// Runs the command that follows [`FOR_TEST`], if this process was started with that argument.
-pub fn recovery_command(spec: Spec) -> Option<ExitCode> {
-    // `Spec` takes a function pointer, which cannot capture the description.
-    static DESCRIBED: OnceLock<Spec> = OnceLock::new();
-    fn clusters() -> Vec<Cluster> {
-        let spec = DESCRIBED.get().expect("it is set before a command runs");
-        (spec.clusters)().into_iter().map(for_test).collect()
-    }
-
-    if std::env::args_os().nth(1)? != FOR_TEST {
-        return None;
-    }
-    let mut spec = *DESCRIBED.get_or_init(|| spec);
-    spec.clusters = clusters;
-    let arguments = std::env::args_os().skip(1);
-    Some(lurus_commands::run_from(spec, arguments))
+pub(crate) fn as_xtask() -> Option<ExitCode> {
+    let spec = Spec {
+        clusters: || {
+            lurus_example::clusters()
+                .into_iter()
+                .map(for_test)
+                .collect()
+        },
+        ..Spec::default()
+    };
+    let is_meant = std::env::args_os().nth(1)? == FOR_TEST;
+    is_meant.then(|| lurus_commands::run_from(spec, std::env::args_os().skip(1)))
 }
 
 pub(super) struct RestoreCommand {

@@ -12,7 +12,10 @@ use std::time::Duration;
 use anyhow::{Context as _, Error, Result, bail};
 use camino::Utf8Path;
 use fs_err as fs;
-use lurus_commands::tool::{Arguments, Files, Refusal};
+use lurus_commands::tool::{Files, Refusal};
+use lurus_e2e::book::{RunbookStep, procedure};
+use lurus_e2e::compose::NEVER;
+use lurus_e2e::images;
 use lurus_spec::Compiled;
 use lurus_spec::component::Cluster;
 use lurus_spec::literal::Name;
@@ -32,12 +35,6 @@ use lurus_spec::yaml;
 use serde_json::{Value, json};
 
 use super::claims::{self, Claims, Host, Store};
-use crate::book::{RunbookStep, procedure};
-use crate::compose::NEVER;
-use crate::images;
-
-/// The argument that asks for this test.
-pub(crate) const ASKED: &str = "--recovery";
 
 /// The prefix of compose projects that the driver may delete.
 const PREFIX: &str = "lurus-e2e";
@@ -65,16 +62,7 @@ const BUCKET: &str = "lurus-e2e";
 const MOVED: &str = "moved";
 
 /// Writes the files of the cluster to a folder, and returns it with its claims.
-pub(super) fn prepare(
-    files: &Files,
-    arguments: &Arguments,
-    root: &Utf8Path,
-) -> Result<(Compiled, Claims)> {
-    let (Some(name), None) = (&arguments.cluster, &arguments.hosts) else {
-        bail!(Refusal::usage(format!(
-            "{ASKED} tests the backups of one cluster on this machine: `cargo xtask e2e CLUSTER -- {ASKED}`"
-        )));
-    };
+pub(super) fn prepare(files: &Files, name: &str, root: &Utf8Path) -> Result<(Compiled, Claims)> {
     let described = || -> Result<Cluster> {
         let mut clusters = files.clusters(Some(name))?;
         Ok(for_test(clusters.swap_remove(0)))

@@ -6,7 +6,7 @@
 use std::cell::RefCell;
 use std::time::{Duration, Instant};
 
-use crate::lane::Lane;
+use lurus_e2e::lane::Lane;
 
 /// When each client had tried how many writes. A client numbers its writes.
 #[derive(Debug, Default)]
