@@ -33,12 +33,14 @@ use lurus_commands::tool::Files;
 use lurus_e2e::book::RunbookStep;
 use lurus_e2e::compose::{Engine, Inside as _, LeftOut, Project, Volumes};
 use lurus_e2e::contract::{self, Clients};
-use lurus_e2e::drill::{Bounds, INTERVAL, interruptible, read};
+use lurus_e2e::drill::Bounds;
 use lurus_e2e::env_file::EnvFile;
+use lurus_e2e::files::read;
+use lurus_e2e::interrupt::interruptible;
 use lurus_e2e::lane::{self, Lane};
 use lurus_e2e::lock::Lock;
 use lurus_e2e::log_store::LogStore;
-use lurus_e2e::patience;
+use lurus_e2e::patience::{self, INTERVAL};
 use lurus_e2e::score::Score;
 use lurus_e2e::service::{self, Hazard, Service};
 use lurus_e2e::shell::{LINE, LocalShell, filled};
@@ -395,7 +397,7 @@ impl Trial {
     }
 
     fn print(&self) {
-        self.score.print(&self.lanes);
+        self.score.print(self.lanes.iter().filter_map(Lane::writes));
         if !self.returned.is_empty() {
             let heading = [
                 "store",

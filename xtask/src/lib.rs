@@ -43,7 +43,8 @@ pub use crate::repo::description_tests;
 pub use crate::repo::manifest;
 pub use crate::repo::sync;
 use crate::repo::workspace::Workspace;
-use crate::system::outcome::{Failure, Verdict, exit_code};
+use crate::system::outcome::{Failure, Verdict};
+use crate::system::terminal::exit_code;
 
 /// The description in this repository.
 #[derive(Clone, Copy, Debug)]

@@ -8,6 +8,7 @@ pub(crate) mod kubernetes;
 pub(crate) mod local;
 pub(crate) mod maintenance;
 pub(crate) mod migration;
+pub(crate) mod placement;
 pub(crate) mod procedure;
 pub(crate) mod restart;
 pub(crate) mod rollout;

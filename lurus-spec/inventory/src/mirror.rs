@@ -6,8 +6,8 @@
 use lurus_literal::{Mirror, Registry};
 use toml::de::DeValue;
 
-use crate::read::Entry;
-use crate::reading::{Key, Reading, optional, shown};
+use crate::read::{Entry, shown};
+use crate::reading::{Key, Reading, optional};
 use crate::site::MirrorOf;
 
 const MIRROR: Key = optional("mirror", "mirror = \"registry.example.com/mirror\"");

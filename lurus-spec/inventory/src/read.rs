@@ -9,8 +9,6 @@ use lurus_report::{Diagnostic, Lines, Origin};
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
-use crate::reading::shown;
-use crate::site::Located;
 use crate::{File, MAX_BYTES};
 
 /// The most syntax errors that are reported for one file. One error often causes others after it.
@@ -182,5 +180,23 @@ impl<'a> Source<'a> {
 
     fn origin(&self, byte: usize) -> Origin {
         self.0.origin(byte)
+    }
+}
+
+/// A checked value and its place.
+pub(crate) struct Located<T> {
+    pub(crate) value: T,
+    pub(crate) origin: Origin,
+}
+
+/// The number of characters of a key that are shown. Valid names are shorter.
+const MAX_SHOWN: usize = 70;
+
+/// A key as shown in findings: control characters are escaped, and long keys are cut off.
+pub(crate) fn shown(key: &str) -> String {
+    let escaped = key.escape_debug().to_string();
+    match escaped.char_indices().nth(MAX_SHOWN) {
+        Some((end, _)) => format!("{}…", &escaped[..end]),
+        None => escaped,
     }
 }

@@ -7,8 +7,7 @@ use lurus_literal::Literal;
 use lurus_report::{Diagnostic, Origin, nearest};
 use toml::de::{DeTable, DeValue};
 
-use crate::read::{Entry, Source};
-use crate::site::Located;
+use crate::read::{Entry, Located, Source, shown};
 
 /// The state while one file is read. It collects the mistakes.
 pub(crate) struct Reading<'a> {
@@ -231,20 +230,8 @@ const fn key(name: &'static str, presence: Presence, example: &'static str) -> K
 
 /// The longest text that is passed to a parser, in bytes. Every newtype has a much lower limit.
 const MAX_TEXT: usize = 1000;
-/// The number of characters of a key that are shown. Valid names are shorter.
-const MAX_SHOWN: usize = 70;
-
 /// Unknown keys that authors are likely to try, such as tables of another file, with the help text for them.
 pub(crate) type Hint = (&'static [&'static str], &'static str);
-
-/// A key as shown in findings: control characters are escaped, and long keys are cut off.
-pub(crate) fn shown(key: &str) -> String {
-    let escaped = key.escape_debug().to_string();
-    match escaped.char_indices().nth(MAX_SHOWN) {
-        Some((end, _)) => format!("{}…", &escaped[..end]),
-        None => escaped,
-    }
-}
 
 fn with_article(value: &DeValue<'_>) -> &'static str {
     match value {

@@ -4,10 +4,10 @@
 //! place, and every mistake. This module does not know the code that is generated from the data.
 
 use lurus_literal::{Cidr, Image, Ip, Name};
-use lurus_report::{Diagnostic, Origin};
+use lurus_report::Diagnostic;
 
-use crate::read::{Entry, Source};
-use crate::reading::{Hint, Key, Reading, optional, required, shown};
+use crate::read::{Entry, Located, Source, shown};
+use crate::reading::{Hint, Key, Reading, optional, required};
 
 /// The data in `images.toml`.
 pub(crate) struct Images {
@@ -65,12 +65,6 @@ pub(crate) struct MirrorOf {
     /// The registry; `None` for every registry.
     pub(crate) of: Option<String>,
     pub(crate) mirror: Located<String>,
-}
-
-/// A checked value and its place.
-pub(crate) struct Located<T> {
-    pub(crate) value: T,
-    pub(crate) origin: Origin,
 }
 
 /// Reads `images.toml`.

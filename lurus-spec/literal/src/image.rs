@@ -8,8 +8,13 @@ use core::fmt;
 use core::str::FromStr;
 
 use crate::error::at_most;
-use crate::registry::{HUB, HUB_ONCE};
 use crate::{Literal, LiteralError, Port};
+
+/// The registry for images without one in their name.
+pub(crate) const HUB: &str = "docker.io";
+
+/// The old name of that registry, which clients still accept.
+pub(crate) const HUB_ONCE: &str = "index.docker.io";
 
 /// The longest repository that clients of the OCI distribution specification accept, including the registry, in
 /// characters.

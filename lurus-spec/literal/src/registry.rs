@@ -4,13 +4,8 @@
 use alloc::format;
 use alloc::string::String;
 
-use crate::image::{check_registry, is_path_part, split_registry};
+use crate::image::{HUB_ONCE, check_registry, is_path_part, split_registry};
 use crate::{LiteralError, literal};
-
-/// The registry for images without one in their name.
-pub(crate) const HUB: &str = "docker.io";
-/// The old name of that registry, which clients still accept.
-pub(crate) const HUB_ONCE: &str = "index.docker.io";
 
 literal! {
     /// An image registry: a host, and a port if it is not the HTTPS port.

@@ -64,6 +64,7 @@
 //! [`Symbol`]: crate::plan::Symbol
 
 pub mod accepted;
+mod address_lists;
 pub(crate) mod capacity;
 mod encryption;
 mod mirror;

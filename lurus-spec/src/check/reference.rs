@@ -17,7 +17,7 @@ use crate::literal::SecretName;
 use crate::plan::PlatformService;
 use crate::report::{Origin, Report, nearest};
 
-pub(super) use beside::{BESIDE, unexpected_lists};
+pub(super) use beside::BESIDE;
 pub(super) use cycle::NO_CYCLE;
 pub(super) use image::IMAGES;
 pub(super) use own::DECLARED;

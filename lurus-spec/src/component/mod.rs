@@ -193,6 +193,12 @@ pub trait Component: Settings + Any + fmt::Debug + Sync {
         None
     }
 
+    /// If it is the proxy of this component: how long it takes to close the connections to a silent member.
+    #[doc(hidden)]
+    fn proxy_delay(&self, _component: &Name) -> Option<crate::literal::Duration> {
+        None
+    }
+
     /// The components whose data it backs up.
     fn backs_up(&self) -> Vec<&Name> {
         Vec::new()

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use super::runbook::{act, lines_of_words};
+use super::runbook_line::{act, lines_of_words};
 use super::{Act, Text};
 use crate::literal::{Name, SecretName};
 use crate::model::leaves::short_digest;

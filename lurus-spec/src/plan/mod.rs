@@ -98,6 +98,7 @@ mod resizing;
 mod role;
 mod rotation;
 pub(crate) mod runbook;
+pub(crate) mod runbook_line;
 mod schedule;
 mod scrape;
 pub(crate) mod spelling;

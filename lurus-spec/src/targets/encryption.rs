@@ -7,24 +7,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::literal::Name;
 use crate::model::{Encryption, Identity};
 use crate::plan::{Act, Order, Plan, Workload};
+use crate::targets::client_auth::{CLIENT_AUTH, client_auth};
 use crate::targets::compose::Container;
 use crate::targets::{Target, shell};
 
 /// The states that the members of each component are in: two, where a step was interrupted. Components without members are absent.
 pub type States = BTreeMap<Name, BTreeSet<Encryption>>;
-
-/// The label of members that refuse clients without a certificate or a token.
-pub(super) const CLIENT_AUTH: &str = "client-auth";
-
-/// The value of that label, if the members of a group have it.
-pub(super) fn client_auth(plan: &Plan, group: &Workload) -> Option<&'static str> {
-    if group.token.is_some() {
-        return Some("token");
-    }
-    let store = plan.encrypted.get(&group.component)?;
-    let serves = group.tls.as_ref()?.serves.is_some();
-    (store.authenticates_clients && serves).then_some("certificate")
-}
 
 /// The command that prints each member on the engine of this machine, with its state if it serves TLS.
 pub fn of_containers(identity: Identity<'_>) -> String {

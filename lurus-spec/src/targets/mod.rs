@@ -10,6 +10,7 @@
 //! 3. `cargo xtask gen`. `CONTRIBUTING.md` has what its commands need.
 
 mod access;
+mod client_auth;
 mod clients;
 pub mod compose;
 mod connections;

@@ -6,8 +6,7 @@
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, bail, ensure};
-use lurus_e2e::drill::INTERVAL;
-use lurus_e2e::patience;
+use lurus_e2e::patience::{self, INTERVAL};
 use lurus_e2e::score::show;
 use serde_json::json;
 

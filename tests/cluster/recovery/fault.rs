@@ -7,8 +7,7 @@ use std::slice::from_ref;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, ensure};
-use lurus_e2e::drill::INTERVAL;
-use lurus_e2e::patience;
+use lurus_e2e::patience::{self, INTERVAL};
 use lurus_e2e::shell::LINE;
 
 use super::Trial;

@@ -6,9 +6,8 @@
 use std::time::Instant;
 
 use anyhow::Result;
-use lurus_e2e::drill::INTERVAL;
 use lurus_e2e::lane::{self, Lane};
-use lurus_e2e::patience;
+use lurus_e2e::patience::{self, INTERVAL};
 
 use super::Trial;
 use super::claims::Host;

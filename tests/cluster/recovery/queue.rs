@@ -6,7 +6,7 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result};
-use lurus_e2e::drill::read;
+use lurus_e2e::files::read;
 use lurus_e2e::layout::Layout;
 use lurus_spec::targets::compose::programs::LINKED_CONFIG;
 

@@ -68,7 +68,7 @@ fn flux_gets_each_manifest_once_and_the_claims_first() {
 fn the_clients_of_stores_share_one_secret() {
     let web = read(&BOTH[0], "shop/k3s/groups/web.yaml");
     assert!(web.contains("secretName: cluster.ca") && !web.contains("web.tls"));
-    let secrets = lurus_spec::targets::k3s::state::secret_manifests(&BOTH[0].plans["k3s"], "shop");
+    let secrets = lurus_spec::targets::k3s::secret_manifests(&BOTH[0].plans["k3s"], "shop");
     let shared = secrets
         .iter()
         .filter(|(_, line)| line.contains("-n lurus-shop create secret generic cluster.ca "));

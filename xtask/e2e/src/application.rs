@@ -11,6 +11,7 @@ use lurus_spec::plan::Tls;
 use tokio_postgres::Config;
 
 use crate::env_file::EnvFile;
+use crate::files::sorted;
 
 /// The beginning of a PostgreSQL connection string.
 const SCHEME: &str = "postgresql://";
@@ -21,7 +22,7 @@ pub fn postgres(directory: &Path, secrets: &EnvFile) -> Result<Vec<Config>> {
     let mut seen = BTreeSet::new();
     let mut found = Vec::new();
     for file in files(directory)? {
-        let text = crate::drill::read(&file)?;
+        let text = crate::files::read(&file)?;
         let what = || format!("in {}", file.display());
         let values = EnvFile::parse(&text).with_context(what)?;
         for (name, value) in values.filled(secrets, |text| text.starts_with(SCHEME))? {
@@ -63,19 +64,4 @@ fn files(directory: &Path) -> Result<Vec<PathBuf>> {
     }
     files.retain(|file| file.extension().is_some_and(|kind| kind == "env"));
     Ok(files)
-}
-
-/// The files and folders in a folder, sorted.
-pub fn sorted(directory: &Path) -> Result<Vec<PathBuf>> {
-    // A path without a folder is in the current folder.
-    let directory = match directory.as_os_str().is_empty() {
-        true => Path::new("."),
-        false => directory,
-    };
-    let what = || format!("{} cannot be listed", directory.display());
-    let entries = std::fs::read_dir(directory).with_context(what)?;
-    let paths = entries.map(|entry| Ok(entry.with_context(what)?.path()));
-    let mut paths = paths.collect::<Result<Vec<_>>>()?;
-    paths.sort();
-    Ok(paths)
 }

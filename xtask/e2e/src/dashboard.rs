@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result};
 use serde_json::Value;
 
-use crate::application::sorted;
+use crate::files::sorted;
 
 /// The query of one panel.
 #[derive(Debug, PartialEq, Eq)]
@@ -22,7 +22,7 @@ pub(crate) struct Panel {
 pub(crate) fn panels(folder: &Path) -> Result<Vec<Panel>> {
     let mut panels = Vec::new();
     for file in files(&folder.join("config"))? {
-        let text = super::drill::read(&file)?;
+        let text = super::files::read(&file)?;
         let json: Value = serde_json::from_str(&text)
             .with_context(|| format!("{} is not valid JSON", file.display()))?;
         let name = file.file_stem().unwrap_or_default().to_string_lossy();

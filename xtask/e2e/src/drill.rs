@@ -11,7 +11,6 @@ mod loss;
 mod round;
 
 use std::collections::BTreeSet;
-use std::fmt;
 use std::num::ParseIntError;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -25,16 +24,18 @@ use lurus_spec::plan::Platform as _;
 use lurus_spec::targets::local::Local;
 
 use self::round::{Round, Rounds};
+use crate::arguments::rest;
 use crate::cache::Cache;
 use crate::compose::{Engine, LeftOut, Project, Volumes};
 use crate::contract::Clients;
 use crate::env_file::EnvFile;
+use crate::files::read;
 use crate::images;
+use crate::interrupt::interruptible;
 use crate::lane::{self, Lane};
 use crate::lock::Lock;
 use crate::log_store::LogStore;
-use crate::patience;
-use crate::program::rest;
+use crate::patience::{self, INTERVAL};
 use crate::score::Score;
 use crate::service::{self, Hazard, Service};
 use crate::tls::Trust;
@@ -115,9 +116,6 @@ fn seconds(text: &str) -> Result<Duration, ParseIntError> {
 
 /// The name under which the clients of this machine store their writes.
 const OWN: &str = "e2e";
-
-/// The interval between two checks of a state.
-pub const INTERVAL: Duration = Duration::from_millis(500);
 
 /// Runs the test and prints the result. It fails only when the run cannot start. Later errors are reported as failed checks.
 pub(crate) async fn run(files: &Files, compiled: &Compiled, arguments: &Arguments) -> Result<bool> {
@@ -219,7 +217,7 @@ impl Drill {
         if let Err(why) = outcome {
             self.score.abort(&why);
         }
-        self.score.print(&self.lanes);
+        self.score.print(self.lanes.iter().filter_map(Lane::writes));
         if !self.score.failed.is_empty() {
             self.explain().await;
         }
@@ -393,36 +391,3 @@ impl Drill {
         self.project.autopsy(&members).await;
     }
 }
-
-pub fn read(path: &Path) -> Result<String> {
-    std::fs::read_to_string(path).with_context(|| format!("cannot read {}", path.display()))
-}
-
-/// Does the work of a run until it is done or interrupted, so that what it has started is deleted in that case too.
-pub async fn interruptible(work: impl Future<Output = Result<()>>) -> Result<()> {
-    use tokio::signal::unix::{SignalKind, signal};
-    let (Ok(mut interrupt), Ok(mut terminate)) = (
-        signal(SignalKind::interrupt()),
-        signal(SignalKind::terminate()),
-    ) else {
-        // If no handler can be installed, signals end the process as usual.
-        return work.await;
-    };
-    tokio::select! {
-        outcome = work => outcome,
-        _ = interrupt.recv() => Err(Interrupted.into()),
-        _ = terminate.recv() => Err(Interrupted.into()),
-    }
-}
-
-/// Somebody ended the run before its time.
-#[derive(Debug)]
-pub(crate) struct Interrupted;
-
-impl fmt::Display for Interrupted {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("interrupted")
-    }
-}
-
-impl std::error::Error for Interrupted {}

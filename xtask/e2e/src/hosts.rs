@@ -3,7 +3,7 @@
 //! results.
 //!
 //! In: a compiled cluster. Out: progress on standard error, tables and the count on standard output, and whether every check passed.
-//! This module does not know how hosts are created: [`program`] describes the program that does it.
+//! This module does not know how hosts are created: [`host_program`] describes the program that does it.
 
 pub(crate) mod agent;
 mod book;
@@ -13,7 +13,6 @@ mod fault;
 mod injection;
 mod part;
 mod partial;
-mod program;
 mod rollout;
 mod site;
 mod webhook;
@@ -31,25 +30,28 @@ use lurus_spec::component::Cluster;
 use lurus_spec::plan::{Plan, Platform as _};
 use lurus_spec::targets::hosts::Hosts;
 
-use self::agent::{Ask, Listed, Post, Remote};
 use self::book::SshShell;
 pub(crate) use self::change::keep_older_encryption;
 use self::change::{Change, Described, changed, upgraded};
 use self::fault::Fault;
 use self::injection::Failure;
 use self::part::Part;
-use self::program::Program;
 use self::site::{CLIENT, Site, named};
+use crate::arguments::{ON_HOST, rest};
 use crate::compose::{Inside, LeftOut, Project};
 use crate::contract::Clients;
-use crate::drill::{Bounds, INTERVAL, interruptible, read};
+use crate::drill::Bounds;
 use crate::env_file::EnvFile;
+use crate::files::read;
+use crate::host_program::{self, Program};
+use crate::images;
+use crate::interrupt::interruptible;
 use crate::lane::Lane;
-use crate::program::{ON_HOST, rest};
+use crate::patience::{self, INTERVAL};
+use crate::remote::{self, Ask, Listed, Post, Remote};
 use crate::score::Score;
 use crate::service::postgres::RECONNECTING;
 use crate::service::{self, Offer, Service, Victim, Writer};
-use crate::{images, patience};
 
 /// Tests the files for hosts, each on a host of its own
 #[derive(Parser)]
@@ -97,7 +99,7 @@ pub(crate) async fn run(files: &Files, compiled: &Compiled, arguments: &Argument
     let site = Site::new(plan, &part)?;
     let program = match &arguments.hosts {
         Some(Some(program)) => program.canonicalize_utf8()?.into_std_path_buf(),
-        Some(None) | None => program::built_in()?,
+        Some(None) | None => host_program::built_in()?,
     };
     let directory = tempfile::Builder::new().prefix("lurus-e2e-").tempdir()?;
     let root = Utf8PathBuf::try_from(directory.path().to_owned())?;
@@ -161,7 +163,9 @@ pub(crate) async fn run(files: &Files, compiled: &Compiled, arguments: &Argument
     if let Err(why) = outcome {
         field.score.abort(&why);
     }
-    field.score.print(&field.lanes);
+    field
+        .score
+        .print(field.lanes.iter().filter_map(Lane::writes));
     if !field.score.failed.is_empty() {
         for (host, project) in &field.projects {
             eprintln!("{host}:");
@@ -259,7 +263,7 @@ impl Field {
         self.open_lanes().await?;
         let post = self.first_post(None)?;
         for place in 0..self.services.len() {
-            let roles = agent::ask(&post, &Ask::Roles(place)).await?;
+            let roles = remote::ask(&post, &Ask::Roles(place)).await?;
             self.roles.push(roles);
         }
         if let Some(change) = change {
@@ -377,7 +381,7 @@ impl Field {
                 | Service::Etcd(_) => self.first_post(None)?,
             };
             let steps: Vec<(String, Option<String>)> =
-                agent::ask(&post, &Ask::Exercise(place)).await?;
+                remote::ask(&post, &Ask::Exercise(place)).await?;
             for (title, fault) in steps {
                 let outcome = fault.map_or(Ok(()), |why| Err(anyhow!(why)));
                 self.score.check(service.component(), &title, outcome);
@@ -390,7 +394,7 @@ impl Field {
     async fn open_lanes(&mut self) -> Result<()> {
         let posts = self.site.hosts.keys().map(|host| self.post(host));
         for post in posts.chain([self.client_post()]).collect::<Vec<_>>() {
-            let listed: Vec<Listed> = agent::ask(&post, &Ask::Lanes).await?;
+            let listed: Vec<Listed> = remote::ask(&post, &Ask::Lanes).await?;
             for listed in listed {
                 if listed.key.ends_with(RECONNECTING) && self.options.partial.is_none() {
                     continue;
@@ -431,7 +435,7 @@ impl Field {
                     service.whole(&Engines(&self.projects)).await
                 }
                 Service::RedisCluster(_) | Service::JetStream(_) => {
-                    agent::ask(&post, &Ask::Whole(place)).await
+                    remote::ask(&post, &Ask::Whole(place)).await
                 }
                 Service::Https(_) => Ok(()),
             })
@@ -459,7 +463,7 @@ impl Field {
                 service.leader(&Engines(&self.projects)).await?
             }
             Service::RedisCluster(_) | Service::JetStream(_) => {
-                agent::ask(post, &Ask::Leader(place)).await?
+                remote::ask(post, &Ask::Leader(place)).await?
             }
             Service::Https(_) => None,
         })

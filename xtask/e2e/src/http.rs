@@ -57,7 +57,7 @@ pub(crate) struct Authority(Arc<ClientConfig>);
 impl Authority {
     /// Trusts only the certificates in these PEM files.
     pub(crate) fn read(files: impl Iterator<Item = PathBuf>) -> Result<Self> {
-        let texts = files.map(|file| crate::drill::read(&file));
+        let texts = files.map(|file| crate::files::read(&file));
         Self::of(texts.collect::<Result<Vec<_>>>()?.join("\n").as_bytes())
     }
 

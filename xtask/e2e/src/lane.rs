@@ -12,10 +12,9 @@ use anyhow::{Context, Result, anyhow, ensure};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
-use crate::drill::INTERVAL;
-use crate::hosts::agent::{self, Ask, Post};
 use crate::ledger::{Ledger, sample};
-use crate::patience;
+use crate::patience::{self, INTERVAL};
+use crate::remote::{self, Ask, Post};
 use crate::score::{Score, show};
 use crate::service::{Offer, Service, Writer};
 
@@ -115,7 +114,7 @@ impl Lane {
     async fn found(&self, service: &Service) -> Result<Vec<u64>> {
         let (place, key, last) = (self.service, self.key.clone(), self.ledger().attempts());
         match &self.post {
-            Some(post) => agent::ask(post, &Ask::ReadBack { place, key, last }).await,
+            Some(post) => remote::ask(post, &Ask::ReadBack { place, key, last }).await,
             None => service.read_back(&key, last).await,
         }
     }

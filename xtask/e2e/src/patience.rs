@@ -6,6 +6,9 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, anyhow, bail};
 
+/// The interval between two checks of a state.
+pub const INTERVAL: Duration = Duration::from_millis(500);
+
 /// How long a wait goes on before it says what it waits for.
 const SILENT: Duration = Duration::from_secs(20);
 

@@ -2,9 +2,9 @@
 
 use std::process::ExitCode;
 
-use clap::Parser;
 use lurus_commands::tool::{Arguments, Files, Refusal};
 
+use crate::arguments::ON_HOST;
 use crate::drill;
 use crate::hosts::{self, agent};
 
@@ -32,15 +32,6 @@ async fn tested(files: &Files, arguments: &Arguments) -> anyhow::Result<bool> {
     }
     Ok(passed)
 }
-
-/// Reads what follows `--` on the command line.
-pub(crate) fn rest<T: Parser>(arguments: &Arguments) -> T {
-    let words = arguments.rest.iter().map(String::as_str);
-    T::parse_from(["e2e"].into_iter().chain(words))
-}
-
-/// The first argument of a process that does the work of the test on a host. No command has this name.
-pub(crate) const ON_HOST: &str = "drive-e2e";
 
 /// Does the work of the test on a host, if this process was started for that.
 pub fn on_host() -> Option<ExitCode> {

@@ -8,8 +8,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Result, ensure};
 
 use crate::compose::{Project, Volumes};
-use crate::drill::Interrupted;
-use crate::lane::Lane;
+use crate::interrupt::Interrupted;
 use crate::service::CheckResult;
 use crate::table::table;
 
@@ -76,7 +75,7 @@ impl Score {
     }
 
     /// Prints the measured times, the results of the writes, and the failed checks.
-    pub fn print(&self, lanes: &[Lane]) {
+    pub fn print(&self, writes: impl Iterator<Item = [String; 7]>) {
         if !self.times.is_empty() {
             let heading = ["step", "event", "measured", "bound"];
             println!("\n{}", table(2, heading, &self.times));
@@ -90,7 +89,7 @@ impl Score {
             "found unacknowledged",
             "gaps",
         ];
-        let writes: Vec<_> = lanes.iter().filter_map(Lane::writes).collect();
+        let writes: Vec<_> = writes.collect();
         if !writes.is_empty() {
             println!("{}", table(1, heading, &writes));
         }

@@ -21,8 +21,8 @@ use crate::application;
 use crate::compose::{Inside, Project};
 use crate::contract::Clients;
 use crate::env_file::EnvFile;
-use crate::hosts::agent::Remote;
 use crate::ledger::Answer;
+use crate::remote::Remote;
 use crate::tls::Trust;
 
 /// One component under test.

@@ -12,8 +12,8 @@ use lurus_spec::plan::Tls;
 use tokio::task::JoinHandle;
 use tokio_rustls::rustls::ClientConfig;
 
-use crate::application::sorted;
 use crate::contract::Clients;
+use crate::files::sorted;
 use crate::http::{Authority, Client};
 
 /// The authority of the cluster. It is read for each connection, because it may be replaced.

@@ -10,10 +10,7 @@ use std::{env, fs, process};
 use lurus_inventory::{File, MAX_BYTES, Role};
 use walkdir::WalkDir;
 
-use crate::checkout::note;
-
-/// The folder of the description, from the root of its repository.
-pub(crate) const SPEC: &str = "spec";
+use crate::checkout::{SPEC, note};
 
 /// Writes the handles with which a description refers to its hosts, networks and images. Call it in the `main` of `build.rs`:
 ///

@@ -10,7 +10,8 @@ use std::path::Path;
 
 use walkdir::WalkDir;
 
-use crate::build::SPEC;
+/// The folder of the description, from the root of its repository.
+pub(crate) const SPEC: &str = "spec";
 
 /// The variable with the note.
 const NOTE: &str = "LURUS_COMPILED_FROM";

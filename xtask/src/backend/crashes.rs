@@ -1,21 +1,9 @@
 //! Fails a release whose instances crash after they have become ready. The functions are in `crashes.sh`.
 
-use lurus_spec::plan::Workload;
 use lurus_spec::targets::hosts::quoted;
 
-use super::runtime::Runtime;
+use super::runtime::{FIRST_UPTIME, Runtime, UPTIME, is_unchecked};
 use crate::step::{Action, Restart, Step};
-
-/// How many seconds each new instance without a check has to run.
-pub(crate) const UPTIME: u64 = 5;
-
-/// How many seconds the first of them has to run, while the others still have the former version.
-pub(crate) const FIRST_UPTIME: u64 = 20;
-
-/// Whether only a crash can show that its members are broken.
-pub(crate) fn is_unchecked(workload: &Workload) -> bool {
-    workload.gate.is_none() && workload.health.is_none()
-}
 
 /// The line that remembers the restart count of a released instance.
 pub(crate) fn note(runtime: &dyn Runtime, one: &Restart<'_>) -> Option<String> {

@@ -147,3 +147,14 @@ pub(crate) fn with_unready<'p>(
     runtime.unready = unready;
     Box::new(runtime)
 }
+
+/// How many seconds each new instance without a check has to run.
+pub(crate) const UPTIME: u64 = 5;
+
+/// How many seconds the first of them has to run, while the others still have the former version.
+pub(crate) const FIRST_UPTIME: u64 = 20;
+
+/// Whether only a crash can show that its members are broken.
+pub(crate) fn is_unchecked(workload: &Workload) -> bool {
+    workload.gate.is_none() && workload.health.is_none()
+}

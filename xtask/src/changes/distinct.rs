@@ -2,6 +2,7 @@
 //!
 //! The targets of a cluster repeat each other, so only one of them is read. This module must not depend on any product.
 
+mod changed;
 mod hunk;
 mod recipient;
 mod renumbered;
@@ -12,10 +13,10 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use lurus_spec::product::common::secrets::redaction::line_without_secrets;
 use serde::Serialize;
 
+use self::changed::Source;
 use self::hunk::Hunk;
 use self::recipient::Recipient;
-pub(super) use self::source::is_rule_test;
-use self::source::{Source, sources};
+use self::source::sources;
 use super::Report;
 use super::effect::ranges;
 use super::excerpt::{abridged, visible};

@@ -13,7 +13,6 @@ use lurus_spec::plan::Cost;
 use lurus_spec::targets::compose::{ComposeFile, ComposeService};
 use serde_json::Value;
 
-use super::distinct::is_rule_test;
 use super::key::costs;
 
 /// A compose file, or all compose files of a folder together.
@@ -495,6 +494,11 @@ pub(super) fn texts(lines: &[Line]) -> Vec<String> {
     lines
         .map(|line| format!("{}: {}", line.severity, line.text))
         .collect()
+}
+
+/// Whether only `verify` reads a file, although it is in a member's folder.
+pub(super) fn is_rule_test(path: &str) -> bool {
+    path.ends_with(".tests.yml")
 }
 
 #[cfg(test)]

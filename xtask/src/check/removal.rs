@@ -6,7 +6,7 @@ use lurus_spec::plan::removal_guard::RemovalGuard;
 use lurus_spec::plan::{Plan, Workload};
 
 use crate::observe::Question;
-use crate::observe::former::group_of;
+use crate::observe::facts::group_of;
 use crate::observe::hosts::Observed;
 
 const QUESTION: &str = "removal";

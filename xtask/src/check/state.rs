@@ -11,7 +11,7 @@ use crate::backend::answer::Answer;
 use crate::backend::runtime::{MemberState, Readiness, States, Unready};
 use crate::changes::relocated::is_rebuilt;
 use crate::observe::alerts::Alerts;
-use crate::observe::former::group_of;
+use crate::observe::facts::group_of;
 use crate::observe::hosts::{LOCAL, Observed};
 use crate::observe::journal::{Journal, Journals};
 use crate::step::{Instance, Purpose};

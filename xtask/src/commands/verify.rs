@@ -1,6 +1,7 @@
 //! `verify`: checks the generated files with the programs that will read them. It checks the files on disk, and does not use
 //! the description.
 
+mod case;
 mod judge;
 mod place;
 mod service;
@@ -18,8 +19,9 @@ use fs_err as fs;
 use lurus_spec::targets::compose::is_compose_file;
 use walkdir::WalkDir;
 
-use self::judge::{Case, cases};
-use self::place::{Places, Source};
+use self::case::{Case, Source};
+use self::judge::cases;
+use self::place::Places;
 use self::service::Project;
 use crate::repo::sync::make_mounts_readable;
 use crate::repo::workspace::Workspace;

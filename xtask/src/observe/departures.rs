@@ -6,8 +6,7 @@ use lurus_spec::plan::{Kind, Member, Plan, Transfer, Workload};
 use lurus_spec::record::Record;
 
 use crate::changes::relocated::{is_rebuilt, relocations};
-use crate::observe::facts::HostFacts;
-use crate::observe::former::group_of;
+use crate::observe::facts::{HostFacts, group_of};
 use crate::observe::former::with_aliases;
 use crate::observe::hosts::Observed;
 

@@ -13,7 +13,6 @@ pub(crate) mod products;
 pub(crate) mod servers;
 #[cfg(test)]
 mod tests;
-mod unloaded;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -28,6 +27,7 @@ use crate::backend::shell::Shell;
 use crate::observe::drift::folder::Folder;
 use crate::observe::drift::kubernetes::Cluster;
 use crate::observe::drift::place::Place;
+use crate::observe::drift::place::unloaded;
 use crate::observe::hosts::{LOCAL, Observed};
 use crate::observe::{Observer, Topic};
 use crate::repo::workspace::Workspace;
@@ -36,7 +36,7 @@ use crate::system::target::On;
 use crate::system::terminal::{ERROR, WARNING};
 use crate::system::threads::both;
 
-pub(crate) use self::folder::{line_digests, sums};
+pub(crate) use self::folder::line_digests;
 pub(crate) use self::kubernetes::survey::{Survey, survey};
 
 /// Something that is not as described.

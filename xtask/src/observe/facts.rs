@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use lurus_spec::plan::{Member, Workload};
+use lurus_spec::plan::{Member, Plan, Workload};
 use lurus_spec::targets::compose::{ComposeFile, ObservedContainer, ServiceKind};
 use lurus_spec::targets::hosts::holds::Hold;
 
@@ -262,6 +262,24 @@ impl HostFacts {
         let mut made = self.containers.iter();
         made.any(|made| made.container.service == member && made.container.state == "running")
     }
+}
+
+/// The digests that `sha256sum` printed, by path without `./`. Other lines, such as errors, are skipped.
+pub(crate) fn sums(text: &str) -> BTreeMap<&str, &str> {
+    let lines = text.lines().filter_map(|line| line.split_once("  "));
+    let sums = lines.filter(|(sum, _)| sum.len() == 64);
+    sums.map(|(sum, path)| (path.trim_start_matches("./"), sum))
+        .collect()
+}
+
+/// The group of a member that may no longer be described.
+pub(crate) fn group_of<'p>(plan: &'p Plan, member: &str, host: &str) -> Option<&'p Workload> {
+    plan.workloads.iter().find(|group| {
+        let rest = member.strip_prefix(group.name.as_str());
+        let suffix = rest.and_then(|rest| rest.strip_prefix('-'));
+        rest == Some("")
+            || suffix.is_some_and(|suffix| suffix == host || suffix.parse::<u32>().is_ok())
+    })
 }
 
 #[cfg(test)]

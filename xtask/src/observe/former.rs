@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lurus_spec::plan::{Plan, Workload};
+use lurus_spec::plan::Plan;
 use lurus_spec::record::resized::recorded;
 use lurus_spec::record::{Record, Subject};
 
@@ -163,14 +163,4 @@ pub(crate) fn with_aliases(settings: &str, former: &[FormerHost]) -> String {
             _ => format!("{line}\n"),
         });
     lines.collect()
-}
-
-/// The group of a member that may no longer be described.
-pub(crate) fn group_of<'p>(plan: &'p Plan, member: &str, host: &str) -> Option<&'p Workload> {
-    plan.workloads.iter().find(|group| {
-        let rest = member.strip_prefix(group.name.as_str());
-        let suffix = rest.and_then(|rest| rest.strip_prefix('-'));
-        rest == Some("")
-            || suffix.is_some_and(|suffix| suffix == host || suffix.parse::<u32>().is_ok())
-    })
 }

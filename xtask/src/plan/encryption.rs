@@ -13,8 +13,8 @@ use lurus_spec::targets::Target;
 use lurus_spec::targets::encryption::{States, ordered};
 use lurus_spec::targets::hosts::quoted;
 
+use super::placement::Placement;
 use super::restart::RollingRestart;
-use super::rollout::placement::Placement;
 use crate::backend::runtime;
 use crate::check::{CheckedPlan, Exception, State, Waivers, check};
 use crate::step::{Action, Reason, Restart, Stage, Step};

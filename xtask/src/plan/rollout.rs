@@ -12,11 +12,12 @@ pub(crate) mod membership;
 pub(crate) mod moving;
 pub(crate) mod order;
 pub(crate) mod outage;
-pub(crate) mod placement;
 mod roles;
 pub(crate) mod stages;
 pub(crate) mod steps;
 pub(crate) mod turnover;
+
+use std::collections::BTreeMap;
 
 use lurus_spec::Compiled;
 use lurus_spec::plan::Plan;
@@ -25,6 +26,7 @@ use self::change::Change;
 pub(crate) use self::compare::Differences;
 use self::roles::Roles;
 use crate::check::{CheckedPlan, Exception, State, Waivers, check};
+use crate::observe::facts::HostFacts;
 use crate::observe::former;
 use crate::observe::hosts::Observed;
 use crate::observe::secrets::LocalSecrets;
@@ -33,6 +35,9 @@ use crate::step::{Action, Stage, StepKind};
 use crate::system::images::SavedImages;
 use crate::system::outcome::Failure;
 use crate::system::target::On;
+
+/// The hosts, by name.
+pub(crate) type FactsByHost<'t> = BTreeMap<&'t str, &'t HostFacts>;
 
 /// How much is rolled out. The restore of a site has its own steps between two parts.
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -42,6 +42,7 @@ mod before;
 mod belongings;
 mod compare;
 mod digests;
+mod folders;
 mod groups;
 mod modes;
 mod mounted;

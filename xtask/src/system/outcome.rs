@@ -1,9 +1,6 @@
 //! The end of a command: turns its result into an exit code and a last message.
 
 use std::error::Error;
-use std::process::ExitCode;
-
-use crate::system::terminal::{ERROR, eprint};
 
 /// The result of a command that did its work.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -58,18 +55,4 @@ impl<E: Error> From<E> for Failure {
     fn from(error: E) -> Failure {
         Failure::Machine(error.to_string())
     }
-}
-
-/// The exit code for the result of a command. Prints the error, if there is one.
-pub(crate) fn exit_code(result: Result<Verdict, Failure>) -> ExitCode {
-    let (code, text) = match result {
-        Ok(Verdict::Fine) => (0, None),
-        Ok(Verdict::Findings) | Err(Failure::Refused) => (1, None),
-        Err(Failure::Machine(text)) => (1, Some(text)),
-        Err(Failure::Usage(text)) => (2, Some(text)),
-    };
-    if let Some(text) = text {
-        eprint(&format!("{ERROR}error:{ERROR:#} {text}\n"));
-    }
-    ExitCode::from(code)
 }

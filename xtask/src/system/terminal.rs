@@ -1,13 +1,14 @@
 //! Prints text, with colours only on a terminal and without `NO_COLOR`.
 
 use std::io::{self, IsTerminal as _, Write as _};
+use std::process::ExitCode;
 
 use anstream::adapter::strip_str;
 use anstyle::{AnsiColor, Style};
 use tabwriter::TabWriter;
 use textwrap::{Options, WordSplitter};
 
-use crate::system::outcome::Failure;
+use crate::system::outcome::{Failure, Verdict};
 
 /// For text about refusals, removals and dangers.
 pub(crate) const ERROR: Style = AnsiColor::Red.on_default().bold();
@@ -98,6 +99,20 @@ pub(crate) fn columns(text: &str) -> String {
 pub(crate) fn count(number: usize, noun: &str) -> String {
     let plural = if number == 1 { "" } else { "s" };
     format!("{number} {noun}{plural}")
+}
+
+/// The exit code for the result of a command. Prints the error, if there is one.
+pub(crate) fn exit_code(result: Result<Verdict, Failure>) -> ExitCode {
+    let (code, text) = match result {
+        Ok(Verdict::Fine) => (0, None),
+        Ok(Verdict::Findings) | Err(Failure::Refused) => (1, None),
+        Err(Failure::Machine(text)) => (1, Some(text)),
+        Err(Failure::Usage(text)) => (2, Some(text)),
+    };
+    if let Some(text) = text {
+        eprint(&format!("{ERROR}error:{ERROR:#} {text}\n"));
+    }
+    ExitCode::from(code)
 }
 
 #[cfg(test)]

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::timed_claims;
-use crate::check::reference::unexpected_lists;
+use crate::check::address_lists::unexpected_lists;
 use crate::component::{Component, Declarations, EndpointRef, Group, Site, Way, name_of};
 use crate::literal::Name;
 use crate::product::rules::failover::pause_of;

@@ -1,13 +1,11 @@
 //! Checks that a client that expects one address does not get a list.
 
+use crate::check::address_lists::{UnexpectedList, is_proxied, unexpected_lists};
 use crate::check::loss::timed_claims;
 use crate::check::reference::{single, whole};
-use crate::component::{
-    Check, Component, Declaration, Declarations, EndpointRef, Entrance, Need, Part, Reach, Rule,
-    View, Way, name_of,
-};
+use crate::component::{Check, Component, Declaration, Part, Rule, View, name_of};
 use crate::literal::{Duration, Name};
-use crate::model::{HostRef, Setting};
+use crate::model::Setting;
 use crate::product::BUILT_IN;
 use crate::report::{Diagnostic, Report};
 use crate::words::listed;
@@ -30,71 +28,6 @@ warning, which you can accept if the client reads the list and has timeouts."#,
     source: "RFC 3986, section 3.2: a URL has one host; libpq: `connect_timeout` is unlimited by default",
     check: Check::Described(beside),
 };
-
-/// A need for which a client gets several addresses, although it expects one.
-pub(crate) struct UnexpectedList<'a> {
-    pub(crate) need: &'a Need,
-    /// The group whose addresses it gets.
-    entrance: Entrance<'a>,
-    unserved: Vec<HostRef>,
-    nearest: Entrance<'a>,
-}
-
-/// The lists that one component gets.
-pub(crate) fn unexpected_lists<'a>(
-    declarations: &'a Declarations,
-    client: &dyn Component,
-) -> Vec<UnexpectedList<'a>> {
-    let Some(declaration) = declarations.get(name_of(client)) else {
-        return Vec::new();
-    };
-    let lists = declaration.needs.iter().filter_map(|need| {
-        let way = Way::of(declarations, declaration.group(&need.group), &need.endpoint)?;
-        let is_list = way.is_list();
-        let Way::Distant {
-            entrance,
-            unserved,
-            nearest,
-        } = way
-        else {
-            return None;
-        };
-        let is_unexpected =
-            is_list && expects_one(declarations, client, declaration, &need.endpoint);
-        is_unexpected.then(|| UnexpectedList {
-            need,
-            entrance,
-            unserved: Vec::from_iter(unserved),
-            nearest,
-        })
-    });
-    lists.collect()
-}
-
-/// A value is for a program that Lurus does not know. Other clients choose among the members themselves, unless a proxy is there
-/// to do that for them.
-fn expects_one(
-    declarations: &Declarations,
-    client: &dyn Component,
-    declaration: &Declaration,
-    wanted: &EndpointRef,
-) -> bool {
-    let mut values = client.values();
-    values.retain(|value| value.endpoints().any(|own| own == wanted));
-    if !values.is_empty() {
-        let mut addresses = values.iter().flat_map(|value| value.leads_to());
-        return addresses.any(|own| own == wanted);
-    }
-    let has_routes = !client.http_role().sites.is_empty();
-    let mut endpoints = declaration.endpoints.iter();
-    let balances = endpoints.any(|own| own.passes_on() == Some(wanted));
-    is_proxied(declarations, wanted) && !has_routes && !balances
-}
-
-fn is_proxied(declarations: &Declarations, wanted: &EndpointRef) -> bool {
-    let endpoint = declarations[&wanted.component].endpoint(&wanted.endpoint);
-    endpoint.is_some_and(|it| it.reach == Reach::Role || it.behind.is_some())
-}
 
 fn beside(view: &View<'_>, report: &mut Report) {
     for (client, declaration) in &view.declared {

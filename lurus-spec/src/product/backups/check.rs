@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use crate::component::{Check, Component, Data, Declaration, Promise, Rule, View, at_each, ticked};
 use crate::literal::{Duration, Name, Size};
 use crate::model::{Described as _, ImagePin, Setting};
-use crate::product::backups::configuration::days;
+use crate::product::backups::common::days;
 use crate::product::backups::{Backups, IMAGE};
 use crate::product::postgres::{
     CITUS, POSTGRES, backrest, names_backrest, needs_newer_base, tag_with, with_programs,

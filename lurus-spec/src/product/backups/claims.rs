@@ -7,7 +7,7 @@ use crate::component::{Check, Means, Promise, Rule, Site, View, ticked};
 use crate::literal::{Duration, Name, Size};
 use crate::model::Recovery;
 use crate::product::backups::Backups;
-use crate::product::backups::observe::{any, one};
+use crate::product::backups::series::{any, one};
 use crate::report::Report;
 
 pub(super) const FITS: Rule = Rule {

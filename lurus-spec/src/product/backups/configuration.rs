@@ -7,8 +7,9 @@ use serde::Serialize;
 use crate::component::{Archived, Copier, Means};
 use crate::literal::{Duration, Name};
 use crate::plan::{Body, ConfigFile, Cost, KeyCost, Symbol};
-use crate::product::backups::lower::Common;
-use crate::product::backups::offsite::{self, Offsite};
+use crate::product::backups::common::{Common, days};
+use crate::product::backups::offsite::Offsite;
+use crate::product::backups::program::{self, PROGRAM};
 use crate::product::backups::{Bucket, METRICS, Store};
 use crate::product::postgres::archive::{self, ARCHIVE};
 use crate::product::postgres::sizes_of;
@@ -57,35 +58,13 @@ pub(super) struct Server {
 /// The file that says what is copied.
 const SITE: &str = "backups.json";
 
-/// The program, its modules, and the scripts that it calls.
-const PROGRAM: [(&str, &str); 12] = [
-    ("backups.py", include_str!("files/backups.py")),
-    ("archive.py", include_str!("files/archive.py")),
-    ("catalog.py", include_str!("files/catalog.py")),
-    ("changes.py", include_str!("files/changes.py")),
-    ("former.py", include_str!("files/former.py")),
-    ("metrics.py", include_str!("files/metrics.py")),
-    ("owner.py", include_str!("files/owner.py")),
-    ("programs.py", include_str!("files/programs.py")),
-    ("repository.py", include_str!("files/repository.py")),
-    ("restic.py", include_str!("files/restic.py")),
-    ("s3.py", include_str!("files/s3.py")),
-    ("link.sh", archive::LINK),
-];
-
-/// Whether a file of the repository is the same for every description.
-pub(super) fn is_program(name: &str) -> bool {
-    let programs = PROGRAM.into_iter().chain(archive::RECOVERY);
-    programs.chain(offsite::MODULES).any(|(own, _)| own == name)
-}
-
 impl Common<'_> {
     /// Everything that the repository reads.
     pub(super) fn files(&self) -> Vec<ConfigFile> {
         let file = |name: String, body| ConfigFile::new(name, body, Cost::Restart);
         let lines = |name: String, text: &str| file(name, Body::Lines(text.into()));
         let program = PROGRAM.into_iter().chain(archive::RECOVERY);
-        let of_offsite = Offsite::of(self.backups, &self.lowering.site).map(|_| offsite::MODULES);
+        let of_offsite = Offsite::of(self.backups, &self.lowering.site).map(|_| program::MODULES);
         let program = program.chain(of_offsite.into_iter().flatten());
         let program = program.map(|(name, text)| lines(name.to_owned(), text));
         let site = file(SITE.to_owned(), Body::json(self.site()));
@@ -253,12 +232,6 @@ impl Common<'_> {
 /// The name of the file that copies a store.
 fn program_of(store: &Name, copier: &Copier) -> String {
     format!("{store}-{}", copier.file)
-}
-
-/// Whole days, at least one.
-pub(super) fn days(time: Duration) -> u64 {
-    const DAY: u64 = 24 * 60 * 60;
-    time.as_secs().div_ceil(DAY).max(1)
 }
 
 fn seconds(time: Duration) -> Node {

@@ -9,7 +9,8 @@ use crate::plan::{
     ConfigDir, Cost, Health, Internal, Kind, Resources, Schedule, SharedVolume, Symbol, Text,
     Volume, Workload, checked,
 };
-use crate::product::backups::configuration::is_program;
+use crate::product::backups::common::{Common, FILES};
+use crate::product::backups::program::is_program;
 use crate::product::backups::{Backups, MEMORY, METRICS, Offsite, Store, base_of};
 use crate::product::common::inline_script;
 use crate::product::common::probe;
@@ -19,8 +20,6 @@ use crate::product::postgres::{
 };
 use crate::words::Words;
 
-/// Where the files of the repository are mounted.
-pub(super) const FILES: &str = "/etc/backups";
 /// The program in the volume, where the repository puts its files when it starts: each task would need a copy of all of them.
 pub(super) const PROGRAM_OF_TASKS: &str = "/var/lib/postgresql/data/program/backups.py";
 /// The volume with the copies, and where it is mounted: the folder that belongs to the program's user in every image of PostgreSQL, so
@@ -46,16 +45,6 @@ pub(super) fn lower(backups: &Backups, lowering: &Lowering<'_>) -> Vec<Workload>
     }
     workloads.extend(Offsite::of(backups, &lowering.site).map(|own| own.workload(&common)));
     workloads
-}
-
-/// What the groups have in common.
-pub(super) struct Common<'a> {
-    pub(super) backups: &'a Backups,
-    pub(super) lowering: &'a Lowering<'a>,
-    pub(super) stores: &'a [Store<'a>],
-    programs: ProgramImages<'a>,
-    /// All backups of a cluster share one image.
-    needs_rclone: bool,
 }
 
 impl Common<'_> {

@@ -14,6 +14,7 @@ mod bucket;
 mod changes;
 mod check;
 mod claims;
+mod common;
 mod configuration;
 mod dashboard;
 mod declare;
@@ -23,7 +24,9 @@ mod lower;
 mod observe;
 mod offsite;
 mod operations;
+mod program;
 mod restore;
+mod series;
 mod volumes;
 
 #[cfg(test)]
@@ -316,10 +319,10 @@ impl Backups {
 
     /// The most full backups, and the most days of changes, that the repository has between two runs.
     fn retained(&self, site: &Site<'_>) -> (u64, u64) {
-        let kept = configuration::days(self.keep_or_default().value);
+        let kept = common::days(self.keep_or_default().value);
         // A full backup is made only when a backup is due.
         let pause = self.schedule_or_default().value.longest_pause();
-        let full = configuration::days(self.full_or_default().value.max(pause));
+        let full = common::days(self.full_or_default().value.max(pause));
         let stores = self.stores(site);
         let mut means = stores.iter().map(|store| &store.copied.means);
         let has_wal = means.any(|means| matches!(means, Means::Archive(_)));

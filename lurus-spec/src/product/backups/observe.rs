@@ -7,6 +7,7 @@ use crate::component::observe::{Alert, Metrics, RuleGroup, Severity};
 use crate::component::{Declaration, Site};
 use crate::literal::{Duration, Name};
 use crate::product::backups::dashboard::dashboard;
+use crate::product::backups::series::{NEW, any, old, one, unique};
 use crate::product::backups::{Backups, METRICS, Offsite, claims, offsite};
 
 /// Adds what is observed of the repository. The needs of the component have to be declared already.
@@ -67,34 +68,6 @@ pub(super) fn declare(
     declaration.metrics.push(metrics);
     declaration.rule_groups.push(rules);
     declaration.dashboards.push(dashboard(name));
-}
-
-/// A series of the repository, or of a store in it, in the tests of alerts.
-pub(super) fn one(metric: &str, store: Option<&Name>) -> String {
-    let store = store.map(|store| format!(",store=\"{store}\""));
-    format!(
-        "{metric}{{$job,instance=\"a\"{}}}",
-        store.unwrap_or_default()
-    )
-}
-
-/// A time that is this old when a test begins. Its clock starts at 0.
-pub(super) fn old(age: u64) -> String {
-    format!("-{age}x120")
-}
-
-/// A time that stays new during a test.
-pub(super) const NEW: &str = "0+60x120";
-
-/// The beginning of the names of alerts that read series of others, or that fire without any: they have to be unique in the
-/// cluster. `MyBackups` of `my-backups`.
-fn unique(name: &Name) -> String {
-    let words = name.as_str().split('-').map(|word| {
-        let mut letters = word.chars();
-        let first = letters.next().map(|letter| letter.to_ascii_uppercase());
-        first.into_iter().chain(letters).collect::<String>()
-    });
-    words.collect()
 }
 
 /// Alerts about the place where backups are kept.
@@ -300,12 +273,6 @@ fn corrupt(store: &Name) -> Alert {
         )
         .fires(&[(&series, "1x60")], labels)
         .silent(&[(&series, "0x60")])
-}
-
-/// A condition for the series of these stores.
-pub(super) fn any(stores: &[&Name]) -> String {
-    let names: Vec<&str> = stores.iter().map(|store| store.as_str()).collect();
-    format!("store=~\"{}\"", names.join("|"))
 }
 
 /// Alerts about the log that servers send all the time: it does not arrive, or a part of it is missing.

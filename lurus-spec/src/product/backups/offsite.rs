@@ -20,8 +20,8 @@ use crate::plan::{
     Workload, checked, runbook,
 };
 use crate::product::backups::bucket::Provider;
-use crate::product::backups::configuration::{days, is_program};
-use crate::product::backups::lower::{Common, FILES};
+use crate::product::backups::common::{Common, FILES, days};
+use crate::product::backups::program::is_program;
 use crate::product::backups::{Backups, Bucket};
 use crate::product::postgres::POSTGRES;
 use crate::product::postgres::archive::link_variables;
@@ -41,26 +41,6 @@ const ENGLISH: &str = include_str!("offsite/runbook.md.hbs");
 const KEY: [(&str, &str); 2] = [
     ("OFFSITE_KEY", "offsite-key"),
     ("OFFSITE_KEY_SECRET", "offsite-key-secret"),
-];
-
-macro_rules! modules {
-    ($($name:literal),*) => { [$(($name, include_str!(concat!("files/", $name)))),*] };
-}
-
-/// What the repository's program gets in addition.
-pub(super) const MODULES: [(&str, &str); 12] = modules![
-    "offsite.py",
-    "offsite_bucket.py",
-    "offsite_download.py",
-    "offsite_import.py",
-    "offsite_keys.py",
-    "offsite_needed.py",
-    "offsite_owner.py",
-    "offsite_proof.py",
-    "offsite_protection.py",
-    "offsite_restore.py",
-    "offsite_state.py",
-    "offsite_upload.py"
 ];
 
 /// The off-site copy of backups that have one on this target.

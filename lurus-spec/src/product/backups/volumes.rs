@@ -11,7 +11,7 @@ use crate::literal::{Name, SecretName, Size};
 use crate::plan::{
     Body, ConfigDir, ConfigFile, Cost, Resources, SharedVolume, Symbol, Text, Workload, checked,
 };
-use crate::product::backups::lower::Common;
+use crate::product::backups::common::Common;
 use crate::product::backups::{Backups, Store};
 use crate::product::postgres::{POSTGRES, archive};
 use crate::words::Words;

@@ -11,8 +11,8 @@ use crate::plan::{
     Comparison, Joining, Lookup, MemberSteps, Membership, MembershipContract, MostMembers, Order,
     Resizing, Transfer,
 };
-use crate::product::etcd::operations::etcdctl;
-use crate::product::etcd::{CLIENT, Etcd, lower, tls};
+use crate::product::etcd::commands::{self, etcdctl};
+use crate::product::etcd::{CLIENT, Etcd, tls};
 use crate::words::Words;
 
 /// The steps for a cluster that has this number of members after the change.
@@ -131,7 +131,7 @@ impl List<'_> {
             // Until it has started, it has no name on the list.
             forget: self.removal(&format!("[^,]*, [a-z]+:..{peer}")),
             admit: self.order(&["member", "add", peer.name.as_str(), &urls]),
-            first: lower::command(self.etcd, self.lowering, lower::EXISTING, members),
+            first: commands::command(self.etcd, self.lowering, commands::EXISTING, members),
             until: "ready to serve client requests".to_owned(),
         };
         (peer.name.clone(), joining)

@@ -1,7 +1,7 @@
 //! etcd's own list of its members.
 
-use super::operations::etcdctl;
-use super::{CLIENT, Etcd, lower, tls};
+use super::commands::{self, etcdctl};
+use super::{CLIENT, Etcd, tls};
 use crate::component::Lowering;
 use crate::plan::member_list::{Entry, Listed, MemberList};
 use crate::plan::{Order, Symbol};
@@ -9,7 +9,7 @@ use crate::plan::{Order, Symbol};
 pub(super) fn of(etcd: &Etcd, lowering: &Lowering<'_>) -> MemberList {
     let name = &etcd.meta.name.value;
     let state = lowering.site.encryption(name);
-    let endpoint = lower::at(&Symbol::OwnAddress, CLIENT);
+    let endpoint = commands::at(&Symbol::OwnAddress, CLIENT);
     let member = |words: &[&str]| etcdctl(state, &endpoint, &[&["member"], words].concat());
     let entries = lowering
         .peers(name, tls::peer_port(state))
@@ -26,7 +26,7 @@ pub(super) fn of(etcd: &Etcd, lowering: &Lowering<'_>) -> MemberList {
             (peer.name, entry)
         });
     let peers = "--initial-cluster=";
-    let first_start = lower::command(etcd, lowering, lower::EXISTING, 0);
+    let first_start = commands::command(etcd, lowering, commands::EXISTING, 0);
     let first_start = first_start.iter().map(|word| {
         word.tokens()
             .replace(peers, &format!("{peers}{}", MemberList::PEERS))

@@ -7,6 +7,7 @@
 //! the peer port open.
 
 mod check;
+mod commands;
 mod growth;
 mod lower;
 mod member_list;

@@ -1,13 +1,12 @@
 //! Data for the etcd runbook (`runbook.md.hbs`), and the cost of changing addresses.
 
-use std::fmt::Display;
-
 use serde_json::{Value, json};
 
 use crate::component::Lowering;
 use crate::model::Encryption;
 use crate::plan::{Details, Procedure, Remembered, Text, runbook, runbook_words};
-use crate::product::etcd::{CLIENT, Etcd, lower, tls};
+use crate::product::etcd::commands;
+use crate::product::etcd::{CLIENT, Etcd, tls};
 use crate::words::Words;
 
 /// This many members form a cluster; any further ones may be new.
@@ -41,7 +40,7 @@ fn data(etcd: &Etcd, lowering: &Lowering<'_>) -> Option<Value> {
     let count = clients.len();
     // Its command, in a cluster of the first `members` that already exists.
     let command = |members| {
-        let words = lower::command(etcd, lowering, lower::EXISTING, members);
+        let words = commands::command(etcd, lowering, commands::EXISTING, members);
         runbook_words(words.iter().map(Text::tokens))
     };
     let members = (1..).zip(clients.iter().zip(&peers));
@@ -101,12 +100,4 @@ pub(super) fn remembered(state: Encryption) -> Remembered {
             ),
         )),
     }
-}
-
-pub(super) fn etcdctl(state: Encryption, endpoint: impl Display, words: &[&str]) -> Vec<String> {
-    let endpoints = format!("--endpoints={}://{endpoint}", tls::scheme(state));
-    let words = ["etcdctl", &endpoints]
-        .into_iter()
-        .chain(words.iter().copied());
-    words.map(str::to_owned).collect()
 }

@@ -6,14 +6,11 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use serde::Serialize;
-
 use crate::component::{EndpointRef, Lowering, Pause, Site, name_of};
 use crate::literal::{Duration, Port};
 use crate::plan::Symbol;
 use crate::product::haproxy::HaProxy;
-use crate::product::haproxy::lower::Server;
-use crate::product::haproxy::redis::Twin;
+use crate::product::haproxy::backend::{Backend, Server};
 
 /// An endpoint behind HAProxy.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -68,29 +65,6 @@ impl HaProxy {
             ..Pause::default()
         })
     }
-}
-
-/// A balanced endpoint, as `haproxy.cfg.hbs` reads it.
-#[derive(Debug, Default, Serialize)]
-pub(super) struct Backend {
-    pub(super) name: String,
-    /// `address:port` to listen on.
-    pub(super) bind: String,
-    /// The path of the HTTP health check. Without one, a member is healthy while it accepts connections.
-    pub(super) path: Option<String>,
-    /// The public name that this check asks for, as the edge does.
-    pub(super) host: Option<String>,
-    /// The seconds between two checks, unless it has the default.
-    pub(super) interval: Option<u64>,
-    /// Whether only the master of these Redis servers may be used.
-    pub(super) has_master: bool,
-    /// Whether its clients may wait for messages without sending any, so that `session_timeout` does not apply.
-    pub(super) has_subscribers: bool,
-    /// Whether its check is a service's readiness check, which says nothing about the requests that are running.
-    pub(super) is_service: bool,
-    pub(super) servers: Vec<Server>,
-    /// The other ports of Redis servers that serve both plaintext and TLS.
-    pub(super) twin: Option<Twin>,
 }
 
 pub(super) fn backends(haproxy: &HaProxy, lowering: &Lowering<'_>) -> Vec<Backend> {

@@ -12,7 +12,8 @@ use crate::plan::{
     Body, ConfigDir, ConfigFile, Cost, Derived, Health, Internal, PortName, Resources, Stop,
     Symbol, Text, Tls, Workload, checked,
 };
-use crate::product::haproxy::balanced::{Backend, backends};
+use crate::product::haproxy::backend::{Backend, Server};
+use crate::product::haproxy::balanced::backends;
 use crate::product::haproxy::{HaProxy, MEMORY, READ, STATS, Shares, WRITE, nats, redis};
 use crate::product::postgres::{Entrance, PostgresRef, proxies, way_in};
 use crate::template;
@@ -54,18 +55,6 @@ pub(super) struct Databases {
     pub(super) asked: bool,
     /// Whether a claimed failover time covers them.
     pub(super) is_timed: bool,
-}
-
-/// One database member.
-#[derive(Debug, Default, Serialize)]
-pub(super) struct Server {
-    pub(super) name: String,
-    /// `address:port` of the database.
-    pub(super) address: String,
-    /// The port that reports the member's role.
-    pub(super) role_port: Option<u16>,
-    /// The name in its certificate, if the check speaks TLS.
-    pub(super) verified: Option<String>,
 }
 
 /// How long an old process keeps its sessions after a reload. This is enough for a migration to end, and for a pool to replace

@@ -20,6 +20,7 @@
 //! Run an instance on every host with an application, so that each application uses the one on its own host. Instances are
 //! independent: each asks every member for its role.
 
+mod backend;
 mod balanced;
 mod check;
 mod limits;
@@ -36,7 +37,7 @@ use crate::component::{
     Component, Declaration, Endpoint, EndpointRef, Front, Group, Lowering, Need, Part, Reach,
     SecretDeclaration, Site, Survival, Value, place,
 };
-use crate::literal::{Duration, Input, Port, Size};
+use crate::literal::{Duration, Input, Name, Port, Size};
 use crate::model::{ComponentRef, Described as _, Meta, Setting};
 use crate::plan::{Details, PlatformService, Procedure, Workload};
 use crate::product::common::probe;
@@ -257,6 +258,10 @@ impl HaProxy {
 }
 
 impl Component for HaProxy {
+    fn proxy_delay(&self, component: &Name) -> Option<Duration> {
+        self.nats_delay(component)
+    }
+
     fn declare(&self, site: &Site<'_>) -> Declaration {
         let meta = &self.meta;
         let name = &meta.name.value;

@@ -7,8 +7,7 @@ use crate::component::{Declaration, Front, Lowering, Need};
 use crate::literal::{Duration, Name, Port};
 use crate::plan::Symbol;
 use crate::product::haproxy::HaProxy;
-use crate::product::haproxy::balanced::Backend;
-use crate::product::haproxy::lower::Server;
+use crate::product::haproxy::backend::{Backend, Server};
 use crate::product::nats::NatsRef;
 
 /// The seconds between two checks, and so also the time in which a check has to connect.
@@ -37,7 +36,7 @@ impl ProxiedNats {
 
 impl HaProxy {
     /// One interval, and three checks that time out a second apart; `None` if it is not in front of this NATS.
-    pub(in crate::product) fn nats_delay(&self, nats: &Name) -> Option<Duration> {
+    pub(super) fn nats_delay(&self, nats: &Name) -> Option<Duration> {
         let is_behind = self.nats.iter().any(|set| set.value.nats.name() == nats);
         is_behind.then_some(Duration::secs(4 * INTERVAL + 2))
     }

@@ -2,14 +2,11 @@
 
 use std::fmt;
 
-use serde::Serialize;
-
 use crate::component::{EndpointRef, Lowering, Reach};
 use crate::literal::Port;
 use crate::plan::{PortName, Symbol};
 use crate::product::haproxy::HaProxy;
-use crate::product::haproxy::balanced::Backend;
-use crate::product::haproxy::lower::Server;
+use crate::product::haproxy::backend::{Backend, Server, Twin};
 use crate::product::redis::RedisRef;
 
 /// A Redis behind HAProxy.
@@ -41,13 +38,6 @@ impl Led {
     pub(super) fn client(&self) -> EndpointRef {
         self.redis.address()
     }
-}
-
-/// The ports of the servers for the kind of clients that the check is not.
-#[derive(Debug, Serialize)]
-pub(super) struct Twin {
-    pub(super) is_tls: bool,
-    pub(super) servers: Vec<Server>,
 }
 
 pub(super) fn backends(haproxy: &HaProxy, lowering: &Lowering<'_>) -> Vec<Backend> {

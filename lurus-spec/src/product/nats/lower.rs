@@ -13,7 +13,9 @@ use crate::plan::{
     MemberSteps, Resizing, Resources, Stop, Symbol, Text, Volume, Workload, checked,
 };
 use crate::product::common::{inline_script, probe};
-use crate::product::nats::{ANSWERS, CLIENT, MONITOR, Nats, ROUTE, SETTINGS, membership, tls};
+use crate::product::nats::{
+    ANSWERS, CLIENT, CONNECTIONS, MONITOR, Nats, ROUTE, SETTINGS, STORE, membership, tls,
+};
 use crate::template;
 use crate::words::Words;
 
@@ -118,15 +120,8 @@ pub(super) struct TaskStream {
 /// How long a server in lame duck mode waits before it begins to close clients.
 const LAME_DUCK_GRACE: Duration = Duration::secs(10);
 
-/// Most clients of one server (the server's `max_connections`).
-pub(super) const CONNECTIONS: u32 = 10_000;
-
 /// User and group of the servers. The image defines none.
 const USER: &str = "1000:1000";
-
-/// Where a server stores streams. A new volume gets the owner and the mode of the folder where it is mounted. This is the
-/// only folder of the image that all users can write to; the others belong to root.
-pub(super) const STORE: &str = "/var/tmp";
 
 pub(super) fn lower(nats: &Nats, lowering: &Lowering<'_>) -> Vec<Workload> {
     let mut workloads = vec![servers(nats, lowering)];

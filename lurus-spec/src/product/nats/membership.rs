@@ -8,8 +8,7 @@ use crate::plan::{
     runbook_words,
 };
 use crate::product::common::{each_with_others, inline_script, quorum_recovery, runbook_script};
-use crate::product::nats::lower::STORE;
-use crate::product::nats::{ANSWERS, CLIENT, MONITOR, Nats, ROUTE, SETTINGS};
+use crate::product::nats::{ANSWERS, CLIENT, MONITOR, Nats, ROUTE, SETTINGS, STORE};
 use crate::template;
 
 pub(super) fn contract(nats: &Nats, lowering: &Lowering<'_>) -> MembershipContract {

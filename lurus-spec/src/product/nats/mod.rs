@@ -45,7 +45,6 @@ use crate::plan::{ClientAccess, Comparison, Details, Encrypted, Procedure, Rotat
 use crate::product::common::{never_back, probe};
 use crate::product::nats::asset::Asset;
 use crate::product::nats::leftover::LEFTOVERS;
-use crate::product::rules::failover::proxy_delay;
 use crate::words::Words;
 
 pub(crate) use check::RULES;
@@ -53,6 +52,13 @@ pub use key_value::{KeyValue, KeyValueName};
 pub use stream::{Discard, Retention, Stream, StreamName};
 pub use subject::Subject;
 pub use sync::SyncInterval;
+
+/// Most clients of one server (the server's `max_connections`).
+const CONNECTIONS: u32 = 10_000;
+
+/// Where a server stores streams. A new volume gets the owner and the mode of the folder where it is mounted. This is the
+/// only folder of the image that all users can write to; the others belong to root.
+const STORE: &str = "/var/tmp";
 
 /// NATS servers that form one cluster, with JetStream on each.
 #[derive(Component, Clone, Debug)]
@@ -182,6 +188,13 @@ impl NatsRef {
     pub(in crate::product) fn behind_proxy(&self) -> [EndpointRef; 2] {
         [DIRECT, MONITOR].map(|name| EndpointRef::new(self, name))
     }
+}
+
+/// How long its proxy takes to close connections to a silent server of this NATS; `None` if its clients connect directly.
+fn proxy_delay(nats: &Name, site: &Site<'_>) -> Option<Duration> {
+    let platform = site.platform.map(|on| on.platform);
+    let mut all = site.described.components_on(platform).into_iter();
+    all.find_map(|one| one.proxy_delay(nats))
 }
 
 impl Nats {
@@ -382,7 +395,7 @@ impl Component for Nats {
                 user: "app".to_owned(),
                 password: meta.secret("app-password"),
             }),
-            connections: Some(lower::CONNECTIONS),
+            connections: Some(CONNECTIONS),
             transport: Transport::of(state),
             ..Endpoint::new(endpoint, "nats", name.clone(), CLIENT, reach)
         };

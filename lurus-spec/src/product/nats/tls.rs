@@ -5,8 +5,7 @@ use serde::Serialize;
 use crate::component::Lowering;
 use crate::model::Encryption;
 use crate::plan::{Encrypted, Order, Symbol, Tls};
-use crate::product::nats::lower::CONNECTIONS;
-use crate::product::nats::{ANSWERS, MONITOR, Nats};
+use crate::product::nats::{ANSWERS, CONNECTIONS, MONITOR, Nats};
 
 /// The script that `tls.sh.hbs` becomes.
 pub(super) const SCRIPT: &str = "/etc/nats/tls.sh";

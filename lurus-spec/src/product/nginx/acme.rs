@@ -15,7 +15,8 @@ use crate::plan::{
     Acme, Body, ConfigDir, ConfigFile, Cost, Ingress, Internal, Issuer, Outside, Resources, Symbol,
     Text, Workload, checked,
 };
-use crate::product::nginx::{HTTP, Nginx, dns, lower};
+use crate::product::nginx::certificates;
+use crate::product::nginx::{HTTP, Nginx, dns};
 use crate::words::Words;
 use crate::yaml::{Node, map, seq};
 
@@ -193,7 +194,7 @@ pub(super) fn workload(nginx: &Nginx, lowering: &Lowering<'_>) -> Option<Workloa
         }],
         provided: certificates
             .iter()
-            .map(|set| lower::provided(set, Cost::Restart))
+            .map(|set| certificates::provided(set, Cost::Restart))
             .collect(),
         // The image declares the last two as volumes.
         scratch: ["/tmp", "/etc/letsencrypt", "/var/lib/letsencrypt"]

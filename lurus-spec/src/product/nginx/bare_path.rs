@@ -3,11 +3,11 @@
 //! Such a request is routed as `/api/`, so that every denial and access rule for that applies, and gets its own path back last.
 
 use super::VirtualHost;
-use super::directives::location::Location;
-use super::directives::statements;
 use crate::product::common::http::balancer;
 use crate::product::common::http::nginx_syntax::Statement;
 use crate::product::nginx::Route;
+use crate::product::nginx::location::Location;
+use crate::product::nginx::parsed::statements;
 
 /// `None` also if a `location` of the author's has that path, or if an internal redirect could reach what clients must not.
 pub(super) fn of<'r>(host: &VirtualHost, route: &'r Route) -> Option<&'r str> {

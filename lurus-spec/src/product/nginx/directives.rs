@@ -1,7 +1,6 @@
 //! An author's directives beside the generated ones: how they are merged, and the rules about them.
 
 pub(super) mod inheritance;
-pub(super) mod location;
 pub(super) mod protection;
 pub(super) mod repeats;
 pub(super) mod routing;
@@ -14,27 +13,6 @@ use crate::model::Setting;
 use crate::product::common::http::nginx_syntax::Statement;
 use crate::product::nginx::{Nginx, NginxDirective, Route, VirtualHost};
 use crate::report::Origin;
-
-/// The statements of these directives, without those inside their blocks.
-pub(super) fn statements(directives: &[Setting<NginxDirective>]) -> Vec<Statement<'_>> {
-    directives
-        .iter()
-        .flat_map(|set| Statement::parse(set.value.as_str()))
-        .collect()
-}
-
-/// The statements at any depth that apply to a route.
-pub(super) fn around<'a>(
-    nginx: &'a Nginx,
-    host: &'a VirtualHost,
-    route: &'a Route,
-) -> Vec<Statement<'a>> {
-    [&nginx.directives, &host.directives, &route.directives]
-        .into_iter()
-        .flat_map(|directives| statements(directives))
-        .flat_map(|statement| statement.flattened())
-        .collect()
-}
 
 /// A statement, and what it was written on.
 pub(super) struct Written<'a> {

@@ -1,8 +1,9 @@
 //! Who may request what, and maintenance.
 
 use super::Nginx;
-use super::directives::statements;
-use super::policy::{Routes, as_fact, restricts};
+use super::parsed::statements;
+use super::policy::{as_fact, restricts};
+use super::routes::Routes;
 use crate::guarantees::{Addresses, Admission, Kind, MAINTENANCE, NOBODY, Writer};
 use crate::plan::Details;
 use crate::product::common::http::nginx_syntax::Statement;

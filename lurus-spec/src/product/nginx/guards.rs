@@ -2,10 +2,10 @@
 //!
 //! Only restrictions are handed down. A route that opens a path opens no longer route.
 
-use super::directives::statements;
-use super::policy::{self, Policy, Routes};
-use super::{Nginx, Route, VirtualHost};
-use crate::component::{ChangedDefault, EndpointRef};
+use super::parsed::statements;
+use super::policy::{self, Policy};
+use super::{Route, VirtualHost};
+use crate::component::EndpointRef;
 
 /// What a route hands down.
 #[derive(Clone, Debug, Default)]
@@ -119,28 +119,6 @@ pub(super) fn lifted(site: &Policy, route: &Route) -> Vec<String> {
     ];
     let needed = lines.into_iter().filter(|(is_needed, _)| *is_needed);
     needed.map(|(_, line)| line.to_owned()).collect()
-}
-
-/// Before 0.8.0, a route inherited nothing from a shorter one.
-pub(super) fn changed_default(nginx: &Nginx) -> Option<ChangedDefault> {
-    let mut calls = Vec::new();
-    for host in &nginx.virtual_hosts {
-        let routes = Routes::of(nginx, &host.value);
-        let all = routes.all.iter();
-        for one in all.filter(|one| routes.is_closed_by_inheritance(one)) {
-            let path = one.route.path.as_str();
-            calls.push(format!("Route::new({path:?}, …).public()"));
-        }
-    }
-    (!calls.is_empty()).then(|| ChangedDefault {
-        option: "public",
-        since: "0.8.0",
-        before: "open",
-        after: "guarded",
-        keep: calls.join(", ").into(),
-        effect: "a route below a guarded one then inherits its guards, and refuses clients such as a webhook's sender",
-        needs_consent: true,
-    })
 }
 
 fn is_entry(name: &str) -> bool {

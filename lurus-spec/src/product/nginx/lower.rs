@@ -5,22 +5,24 @@ use std::collections::BTreeSet;
 use serde::Serialize;
 
 use crate::component::{EndpointRef, Lowering, is_since};
-use crate::literal::{AbsPath, Cidr, Duration, Size};
-use crate::model::{Certificate, Setting};
+use crate::literal::{Cidr, Duration, Size};
 use crate::plan::spelling::{self, Refusal};
 use crate::plan::{
     Body, ClientAccess, ConfigDir, ConfigFile, Content, Cost, DeniedPath, Health, KernelSetting,
-    Provided, Resources, Stop, Symbol, Text, Workload, checked,
+    Resources, Stop, Symbol, Text, Workload, checked,
 };
 use crate::product::common::http::balancer::{HEALTHY, destinations, low_ports, time};
 use crate::product::nginx::access::Proxies;
+use crate::product::nginx::certificates::{folder, provided};
 use crate::product::nginx::directives::inheritance::Block;
-use crate::product::nginx::directives::location;
 use crate::product::nginx::draining::is_checked_through;
-use crate::product::nginx::policy::{Policy, Routes};
+use crate::product::nginx::location::{self, asset_upstream, upstream, upstream_of};
+use crate::product::nginx::parsed;
+use crate::product::nginx::policy::Policy;
+use crate::product::nginx::routes::Routes;
 use crate::product::nginx::{
     EXPORTER_MEMORY, HTTP, HTTPS, METRICS, Nginx, Route, STATUS, VirtualHost, acme, bare_path,
-    directives, headers, patterns, spellings,
+    headers, patterns, spellings,
 };
 use crate::template;
 use crate::words::Words;
@@ -263,23 +265,6 @@ pub(super) fn lower(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<Workload> {
     workloads
 }
 
-pub(super) fn provided(certificate: &Setting<Certificate>, cost: Cost) -> Provided {
-    let names = certificate
-        .value
-        .names
-        .iter()
-        .map(|name| name.value.clone());
-    Provided {
-        name: certificate.value.name.clone(),
-        mount: folder(&certificate.value),
-        content: Content::Certificate {
-            names: names.collect(),
-        },
-        cost,
-        origin: certificate.origin.clone(),
-    }
-}
-
 fn exporter(nginx: &Nginx, lowering: &Lowering<'_>) -> Workload {
     let meta = &nginx.meta;
     let instance = Symbol::Beside(meta.name.value.clone(), STATUS.into());
@@ -426,7 +411,7 @@ fn configuration(nginx: &Nginx, lowering: &Lowering<'_>) -> Configuration {
 
 /// Nginx refuses a directive that the author has in the same block.
 fn keepalive(nginx: &Nginx) -> Vec<&'static str> {
-    let own = directives::statements(&nginx.directives);
+    let own = parsed::statements(&nginx.directives);
     let grpc = nginx.routes().any(Route::is_grpc);
     let mut names = vec!["proxy_socket_keepalive"];
     names.extend(grpc.then_some("grpc_socket_keepalive"));
@@ -435,7 +420,7 @@ fn keepalive(nginx: &Nginx) -> Vec<&'static str> {
 }
 
 fn defaults(nginx: &Nginx) -> Vec<&'static str> {
-    let own = directives::statements(&nginx.directives);
+    let own = parsed::statements(&nginx.directives);
     let mut lines = vec![
         // Nginx's own key has the upstream's name, which sites share.
         "proxy_cache_key $scheme$host$host_port$request_uri;",
@@ -501,10 +486,6 @@ fn upstreams(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<Upstream> {
     all
 }
 
-pub(super) fn asset_upstream(endpoint: &EndpointRef) -> String {
-    format!("{}.assets", upstream(endpoint))
-}
-
 /// The size of an upstream's zone in KiB. Nginx does not start unless all servers fit, and each takes more than 1 KiB.
 fn zone(servers: usize) -> usize {
     (32 + 2 * servers).next_power_of_two()
@@ -558,16 +539,6 @@ fn servers(
         }
     });
     servers.collect()
-}
-
-/// The upstream of an endpoint.
-pub(super) fn upstream(endpoint: &EndpointRef) -> String {
-    format!("{}.{}", endpoint.component, endpoint.endpoint)
-}
-
-/// The upstream of an endpoint for the requests that it forwards to one service.
-pub(super) fn upstream_of(endpoint: &EndpointRef, service: &EndpointRef) -> String {
-    format!("{}.{}", upstream(endpoint), upstream(service))
 }
 
 /// The services to which an endpoint forwards requests. Empty if it forwards all of them to one service.
@@ -719,14 +690,6 @@ fn virtual_host(nginx: &Nginx, host: &VirtualHost, http: &Block, lowering: &Lowe
         key: format!("{folder}/{key}"),
         routes: host.routes.iter().flat_map(locations).collect(),
     }
-}
-
-/// The folder of a certificate's files in the container.
-fn folder(certificate: &Certificate) -> AbsPath {
-    let folder: AbsPath = checked("/etc/tls");
-    folder
-        .join(certificate.name.as_str())
-        .expect("a name is a segment of a path")
 }
 
 /// A size in the format of Nginx: whole mebibytes, or bytes.

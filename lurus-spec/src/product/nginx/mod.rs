@@ -7,6 +7,7 @@
 mod access;
 mod acme;
 mod bare_path;
+mod certificates;
 mod check;
 mod directives;
 mod dns;
@@ -14,12 +15,15 @@ mod draining;
 mod guarantees;
 mod guards;
 mod headers;
+mod location;
 mod logs;
 mod lower;
 mod observe;
 mod operations;
+mod parsed;
 mod patterns;
 mod policy;
+mod routes;
 mod serving;
 mod sizes;
 mod spellings;
@@ -375,7 +379,7 @@ impl Nginx {
     /// Whom the routes of each virtual host admit, in the order of the description.
     pub(in crate::product) fn route_access(&self) -> impl Iterator<Item = Vec<Vec<RouteAccess>>> {
         let hosts = self.virtual_hosts.iter();
-        hosts.map(|host| policy::Routes::of(self, &host.value).access())
+        hosts.map(|host| routes::Routes::of(self, &host.value).access())
     }
 
     /// The virtual host that answers for a name: its own, or else the closest one that serves the names below it.
@@ -550,7 +554,7 @@ impl Component for Nginx {
     }
 
     fn changed_defaults(&self, _cluster: &Cluster) -> Vec<ChangedDefault> {
-        let of_guards = guards::changed_default(self).into_iter();
+        let of_guards = routes::changed_default(self).into_iter();
         of_guards.chain([sizes::BUFFERS]).collect()
     }
 

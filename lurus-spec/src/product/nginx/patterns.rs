@@ -6,91 +6,14 @@
 
 use std::collections::BTreeSet;
 
-use super::directives::location::Location;
-use super::directives::statements;
-use super::policy::{Guarded, Policy, Routes, as_fact, restricts};
-use super::{Nginx, Route, VirtualHost, headers};
+use super::location::Location;
+use super::parsed::statements;
+use super::policy::{as_fact, restricts};
+use super::routes::{GUARDS, Guarded, Overlap, Routes, overlaps};
+use super::{Nginx, Route, VirtualHost};
 use crate::component::{Check, PathPattern, Rule, View};
 use crate::product::common::http::nginx_syntax::Statement;
 use crate::report::{Diagnostic, Report};
-
-/// The statements of a password, an allow list and `auth_request`.
-const GUARDS: [&str; 6] = [
-    "allow",
-    "auth_basic",
-    "auth_basic_user_file",
-    "auth_request",
-    "deny",
-    "satisfy",
-];
-
-/// The requests that a regular expression may take from one route by prefix.
-pub(super) struct Overlap<'r, 'a> {
-    /// `None` for the paths that have no such route.
-    pub(super) from: Option<&'r Guarded<'a>>,
-    /// The statements by which they differ from their site.
-    pub(super) guards: Vec<String>,
-    pub(super) policy: Policy,
-}
-
-impl<'a> Overlap<'_, 'a> {
-    /// Empty for the paths without a route.
-    pub(super) fn prefix(&self) -> &'a str {
-        self.from.map_or("", |from| from.route.path.as_str())
-    }
-}
-
-/// The overlaps of a route, each before those with a shorter prefix. A route by prefix has none.
-pub(super) fn overlaps<'r, 'a>(routes: &'r Routes<'a>, route: &Route) -> Vec<Overlap<'r, 'a>> {
-    let paths = || routes.all.iter().map(|one| one.route.path.as_str());
-    let mut found = BTreeSet::new();
-    for beginning in route.pattern.iter().flat_map(|it| &it.beginnings) {
-        found.insert(paths().rposition(|path| beginning.starts_with(path)));
-        let longer = paths()
-            .enumerate()
-            .filter(|(_, path)| path.starts_with(beginning));
-        found.extend(longer.map(|(at, _)| Some(at)));
-    }
-    let each = found.into_iter().rev().map(|at| {
-        let from = at.map(|at| &routes.all[at]);
-        let (guards, policy) = match from {
-            Some(from) => inherited(routes, from, route),
-            None => (Vec::new(), routes.site.clone()),
-        };
-        Overlap {
-            from,
-            guards,
-            policy,
-        }
-    });
-    each.collect()
-}
-
-/// The guards and rate limits of a route by prefix. If that opens its paths, it does so for its own service only.
-fn inherited(routes: &Routes<'_>, from: &Guarded<'_>, route: &Route) -> (Vec<String>, Policy) {
-    let (theirs, own) = (
-        statements(&from.route.directives),
-        statements(&route.directives),
-    );
-    let texts = |is_wanted: &dyn Fn(&str) -> bool| {
-        let wanted = theirs.iter().filter(|one| is_wanted(one.name()));
-        Vec::from_iter(wanted.map(|one| one.text.to_owned()))
-    };
-    let limits = texts(&|name| {
-        matches!(name, "limit_req" | "limit_conn") && own.iter().all(|one| one.name() != name)
-    });
-    let (handed_down, closed) = routes.below(from, route);
-    let is_stricter = from.policy.admits_all_of(&closed) && !closed.admits_all_of(&from.policy);
-    if is_stricter && !route.public && route.to != from.route.to {
-        return ([handed_down, limits].concat(), closed);
-    }
-    let login = headers::login(routes.host, from.route);
-    let written = texts(&|name| GUARDS.contains(&name));
-    (
-        [from.generated.clone(), login, written, limits].concat(),
-        from.policy.clone(),
-    )
-}
 
 /// What follows the word `location` for each block of a route, with the statements of that block. `lines` gives those of an overlap.
 pub(super) fn blocks(

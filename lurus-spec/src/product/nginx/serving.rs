@@ -4,9 +4,11 @@ use crate::component::Lowering;
 use crate::plan::{Body, ClientProbe, ConfigFile, Cost, KernelSetting, Text, Workload, checked};
 use crate::product::common::http::balancer::{destinations, leaves_host, retransmissions};
 use crate::product::nginx::access::Proxies;
-use crate::product::nginx::policy::{Policy, Routes, USERS};
+use crate::product::nginx::parsed;
+use crate::product::nginx::policy::{Policy, USERS};
+use crate::product::nginx::routes::Routes;
 use crate::product::nginx::sizes::ON_DISK;
-use crate::product::nginx::{HTTPS, Nginx, Route, VirtualHost, directives, draining};
+use crate::product::nginx::{HTTPS, Nginx, Route, VirtualHost, draining};
 
 pub(super) fn describe(nginx: &Nginx, lowering: &Lowering<'_>, edge: &mut Workload) {
     edge.status = Some(draining::summary());
@@ -102,7 +104,7 @@ fn probed<'a>(
     let Some((path, group)) = ready else {
         return Some((root, BELOW_500));
     };
-    let around = directives::around(nginx, host, route);
+    let around = parsed::around(nginx, host, route);
     let checked_name = lowering.probe_headers(group).remove("Host");
     let statuses = if around.iter().any(|one| INTERFERING.contains(&one.name())) {
         BELOW_500

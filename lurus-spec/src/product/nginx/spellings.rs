@@ -1,8 +1,8 @@
 //! The paths of a virtual host whose other spellings Nginx refuses.
 
-use super::policy::Routes;
 use crate::plan::DeniedPath;
 use crate::plan::spelling::{Refusal, Spellings};
+use crate::product::nginx::routes::Routes;
 
 pub(super) fn refusals(routes: &Routes<'_>, denied: &[DeniedPath]) -> Vec<Refusal> {
     let mut spellings = Spellings::of(routes.all.iter().map(|one| one.route.path.as_str()));

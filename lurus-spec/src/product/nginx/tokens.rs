@@ -7,7 +7,8 @@ use std::collections::BTreeMap;
 use crate::component::Lowering;
 use crate::literal::{EnvName, SecretName};
 use crate::plan::{Symbol, Text, checked};
-use crate::product::nginx::policy::{Policy, Routes};
+use crate::product::nginx::policy::Policy;
+use crate::product::nginx::routes::Routes;
 use crate::product::nginx::{Nginx, Route};
 
 const HEADER: &str = "proxy_set_header Authorization ";

@@ -46,7 +46,7 @@ pub(in crate::product) const RULES: &[Rule] = &[
     elected::TIMING,
     elected::STORE_TIMING,
     elected::VERSIONS,
-    super::common::python::LOCKED,
+    super::common::python_check::LOCKED,
     patroni::ACCESS,
     patroni::SLOTS,
     patroni::TAGGED,

@@ -6,7 +6,6 @@
 use std::any::Any;
 
 use crate::component::{Component, Declaration, Pause, Promotion, Site};
-use crate::literal::{Duration, Name};
 use crate::product::consul::Consul;
 use crate::product::etcd::Etcd;
 use crate::product::haproxy::HaProxy;
@@ -47,15 +46,6 @@ pub(crate) fn promotions_of(
     let members = declaration.group(&component.meta().name.value);
     let patroni = any.downcast_ref::<Patroni>().zip(members);
     Vec::from_iter(patroni.and_then(|(own, members)| own.promotion(members, site)))
-}
-
-/// How long HAProxy takes to close connections to a silent server of this NATS; `None` if its clients connect directly.
-/// It is here because HAProxy knows NATS, which therefore cannot know HAProxy.
-pub(in crate::product) fn proxy_delay(nats: &Name, site: &Site<'_>) -> Option<Duration> {
-    let platform = site.platform.map(|on| on.platform);
-    let all = site.described.components_on(platform).into_iter();
-    all.filter_map(|one| (one as &dyn Any).downcast_ref::<HaProxy>())
-        .find_map(|haproxy| haproxy.nats_delay(nats))
 }
 
 #[cfg(test)]

@@ -7,8 +7,7 @@ use crate::literal::Input;
 use crate::model::Setting;
 use crate::model::leaves::{Leaves, Nested};
 use crate::plan::{Text, has_token_characters};
-use crate::product::service::container::refused;
-use crate::product::service::{ProbeTool, Service};
+use crate::product::service::{ProbeTool, Service, refused};
 use crate::report::{Origin, Report};
 
 /// The words of a command.

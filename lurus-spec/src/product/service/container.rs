@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use crate::component::{Value, did_you_mean};
-use crate::literal::{AbsPath, Input, Refusal, Size};
+use crate::literal::{AbsPath, Input, Size};
 use crate::model::Setting;
 use crate::plan::{CAPABILITIES, Container, HostMount, Text, checked};
-use crate::product::service::Service;
 use crate::product::service::command::resolved;
+use crate::product::service::{Service, refused};
 use crate::report::Origin;
 
 /// What root needs to prepare files, become another user and signal that user's processes.
@@ -230,13 +230,6 @@ impl Service {
             files: Vec::new(),
         }
     }
-}
-
-pub(super) fn refused<T>(text: &str, why: impl Into<String>) -> Input<T> {
-    Input::Refused(Refusal {
-        text: text.to_owned(),
-        why: why.into(),
-    })
 }
 
 fn capability(text: &str) -> Input<&'static str> {

@@ -4,8 +4,7 @@ use crate::component::Value;
 use crate::literal::__private::MAX_TEXT_BYTES;
 use crate::literal::EnvName;
 use crate::product::common::MAX_ENTRIES;
-use crate::product::service::Service;
-use crate::product::service::container::refused;
+use crate::product::service::{Service, refused};
 use crate::report::Origin;
 use crate::text_file::{Dialect, variables};
 

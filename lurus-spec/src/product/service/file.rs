@@ -11,10 +11,9 @@ use crate::model::leaves::{Leaves, Nested};
 use crate::plan::{
     Body, ConfigDir, ConfigFile, Cost, FileMount, Piece, Spelling, Symbol, Text, Whose, checked,
 };
-use crate::product::service::Service;
-use crate::product::service::container::refused;
 use crate::product::service::container_check::is_within;
 use crate::product::service::placeholders::Placeholders;
+use crate::product::service::{Service, refused};
 use crate::report::Origin;
 
 #[derive(Clone, Debug, PartialEq, Eq)]

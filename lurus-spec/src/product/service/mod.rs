@@ -29,7 +29,6 @@
 //! host listens on the service's port plus k − 1.
 
 mod check;
-mod client_settings;
 mod command;
 mod container;
 mod container_check;
@@ -65,7 +64,7 @@ use crate::component::{
     IntoValue, Lowering, More, Need, Part, Reach, SecretDeclaration, Site, Survival, Value,
     Whereabouts, place_on,
 };
-use crate::literal::{AbsPath, Duration, EnvName, Input, Name, Port, SecretName, Size};
+use crate::literal::{AbsPath, Duration, EnvName, Input, Name, Port, Refusal, SecretName, Size};
 use crate::model::{ChangeCosts, Described as _, ImageRef, Inventory, Meta, Refused, Setting};
 use crate::plan::{
     Details, Health, HostMount, PortName, Probe, Procedure, Runs, Schedule, Text, Workload,
@@ -1058,4 +1057,11 @@ impl Component for Service {
     fn operations(&self, lowering: &Lowering<'_>) -> Vec<Procedure> {
         operations::operations(self, lowering)
     }
+}
+
+fn refused<T>(text: &str, why: impl Into<String>) -> Input<T> {
+    Input::Refused(Refusal {
+        text: text.to_owned(),
+        why: why.into(),
+    })
 }

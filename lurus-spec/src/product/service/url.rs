@@ -1,7 +1,10 @@
 //! Reads the URLs of a service as its drivers will, and compares each with the endpoint that it leads to.
 
+mod client_settings;
+
 use std::collections::{BTreeMap, BTreeSet};
 
+use self::client_settings::ClientSettings;
 use crate::component::{
     Check, Endpoint, EndpointRef, FreeText, Part, Rule, Speaks, Transport, Value, View,
     did_you_mean, name_of,
@@ -9,7 +12,6 @@ use crate::component::{
 use crate::literal::Name;
 use crate::plan::Tls;
 use crate::product::service::Service;
-use crate::product::service::client_settings::ClientSettings;
 use crate::report::{Diagnostic, Origin, Report};
 
 pub(super) const URLS: Rule = Rule {

@@ -19,7 +19,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::file_tree::{File, FileTree, Impact, digest, header};
 use crate::literal::{AbsPath, Duration, Name, Size};
 use crate::plan::{Act, Cost, Kind, Member, Plan, Symbol, Text, Tls, Whose, Workload};
-use crate::targets::encryption::{CLIENT_AUTH, client_auth};
+use crate::targets::client_auth::{CLIENT_AUTH, client_auth};
 use crate::targets::migration::{MIGRATION, command_digest};
 use crate::targets::numbers::{seconds, sized};
 use crate::targets::shell;

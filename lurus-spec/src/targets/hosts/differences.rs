@@ -6,7 +6,7 @@
 //! What to ask programs changes with the components, so the script is one of the files that each deployment copies. The timer
 //! belongs to the system of the host, and stays as it is.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use serde::Serialize;
 use serde_json::json;
@@ -15,6 +15,8 @@ use crate::file_tree::{File, header};
 use crate::literal::{HostName, Name};
 use crate::plan::{Act, Comparison, Content, Cost, Index, Plan, Symbol, Tls, told_by_tasks};
 use crate::targets::compose::{ObservedContainer, Sudo, command};
+use crate::targets::hosts::machine::monitored_hosts;
+use crate::targets::hosts::unit_names::differences_unit;
 use crate::targets::hosts::{Hosts, state, task};
 use crate::targets::{copied, shell};
 use crate::template;
@@ -46,21 +48,9 @@ struct Script {
     hashes: &'static str,
 }
 
-/// The hosts with a member that collects what its host writes down: its command names the folder.
-pub(super) fn hosts(plan: &Plan) -> BTreeSet<&HostName> {
-    let folder = told_by_tasks(plan.identity()).to_string();
-    let workloads = plan.workloads.iter();
-    let collecting = workloads.filter(|workload| {
-        let mut words = workload.command.iter();
-        words.any(|word| word.tokens().ends_with(&folder))
-    });
-    let members = collecting.flat_map(|workload| &workload.members);
-    members.map(|member| &member.host).collect()
-}
-
 /// The script of each host that has one.
 pub(super) fn scripts<'p>(plan: &'p Plan, index: &Index<'p>) -> BTreeMap<&'p HostName, String> {
-    let hosts = hosts(plan);
+    let hosts = monitored_hosts(plan);
     if hosts.is_empty() {
         return BTreeMap::new();
     }
@@ -128,19 +118,9 @@ fn question(
     )
 }
 
-/// The name of the units. A dot is in no name of a task.
-fn unit(plan: &Plan) -> String {
-    format!("{}.differences", plan.identity().project())
-}
-
-/// The timer, as systemd names it.
-pub(super) fn timer(plan: &Plan) -> String {
-    format!("{}.timer", unit(plan))
-}
-
 /// The system files of a host that tells its differences, by their paths below the root.
 pub(super) fn files(plan: &Plan) -> [(String, File); 4] {
-    let (unit, project) = (unit(plan), plan.identity().project());
+    let (unit, project) = (differences_unit(plan), plan.identity().project());
     let file = |path: String, text: String, cost: Cost| {
         let file = File::text(format!("# {}\n{text}", header(&plan.cluster)));
         (path, file.read_by("the host itself", cost))
@@ -209,7 +189,7 @@ fn tell(plan: &Plan) -> String {
         "tell-differences.sh",
         include_str!("tell-differences.sh.hbs"),
         &json!({
-            "unit": unit(plan),
+            "unit": differences_unit(plan),
             "told": told(plan),
             "folder": folder.to_string(),
             "needs_reboot": NEEDS_REBOOT,

@@ -3,8 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::literal::HostName;
-use crate::plan::{HostService, Member, Plan, Workload};
-use crate::targets::hosts::{baseline, differences, readiness};
+use crate::plan::{HostService, Member, Plan, Workload, told_by_tasks};
+use crate::targets::hosts::baseline;
+use crate::targets::hosts::unit_names;
 
 /// A host's part of a plan.
 #[derive(Default)]
@@ -28,7 +29,7 @@ pub(super) fn machines(plan: &Plan) -> Machines<'_> {
         let machine = machines.entry(&service.member.host).or_default();
         machine.services.push(service);
     }
-    for host in differences::hosts(plan) {
+    for host in monitored_hosts(plan) {
         machines.entry(host).or_default().is_monitored = true;
     }
     machines
@@ -53,8 +54,23 @@ impl Machine<'_> {
         let units = baseline::UNITS.into_iter().chain(own);
         let mut units: Vec<String> = units.map(str::to_owned).collect();
         if self.is_monitored {
-            units.extend([differences::timer(plan), readiness::timer(plan)]);
+            units.extend([
+                unit_names::differences_timer(plan),
+                unit_names::readiness_timer(plan),
+            ]);
         }
         units
     }
+}
+
+/// The hosts with a member that collects what its host writes down: its command names the folder.
+pub(super) fn monitored_hosts(plan: &Plan) -> BTreeSet<&HostName> {
+    let folder = told_by_tasks(plan.identity()).to_string();
+    let workloads = plan.workloads.iter();
+    let collecting = workloads.filter(|workload| {
+        let mut words = workload.command.iter();
+        words.any(|word| word.tokens().ends_with(&folder))
+    });
+    let members = collecting.flat_map(|workload| &workload.members);
+    members.map(|member| &member.host).collect()
 }

@@ -26,9 +26,11 @@ mod render;
 mod rollout;
 mod ssh_config;
 mod state;
+mod symbols;
 mod system;
 mod task;
 mod time_servers;
+mod unit_names;
 mod vitals;
 
 use std::cell::LazyCell;
@@ -192,14 +194,14 @@ impl Target for Hosts {
             | Act::Forget => shell::Terminal::None,
         };
         let index = LazyCell::new(|| Index::of(plan));
-        let fill = |symbol: &Symbol| render::fill(&index, member, symbol);
+        let fill = |symbol: &Symbol| symbols::fill(&index, member, symbol);
         let line = command(plan, Sudo::Yes, &file, member, act, &fill)?;
         Some(shell::remote(host, &line, terminal))
     }
 
     fn access(&self, plan: &Plan, member: &Member, access: Access<'_>) -> Option<String> {
         let index = LazyCell::new(|| Index::of(plan));
-        let fill = |symbol: &Symbol| render::fill(&index, member, symbol);
+        let fill = |symbol: &Symbol| symbols::fill(&index, member, symbol);
         let docker = format!("sudo {}", access.docker(plan, member, &fill));
         let (line, terminal) = match access {
             Access::Log { lines, follow } => {
@@ -214,7 +216,7 @@ impl Target for Hosts {
 
     fn asks(&self, plan: &Plan, member: &Member, words: &[Text]) -> Option<String> {
         let index = LazyCell::new(|| Index::of(plan));
-        let fill = |symbol: &Symbol| render::fill(&index, member, symbol);
+        let fill = |symbol: &Symbol| symbols::fill(&index, member, symbol);
         let words = words.iter().map(|word| word.resolve(|symbol| fill(symbol)));
         // Without compose, which costs a host several times as much.
         let container = format!("{}-{}-1", plan.identity().project(), member.name);

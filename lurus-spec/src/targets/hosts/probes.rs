@@ -7,7 +7,7 @@ use serde_json::json;
 use crate::file_tree::{File, header};
 use crate::literal::HostName;
 use crate::plan::{ClientProbe, Index, Member, Plan, Text};
-use crate::targets::hosts::render::fill;
+use crate::targets::hosts::symbols::fill;
 use crate::targets::shell;
 use crate::template;
 

@@ -8,6 +8,7 @@ use serde_json::json;
 use crate::file_tree::{File, header};
 use crate::literal::Duration;
 use crate::plan::{Ask, Cost, Kind, Member, Plan, Probe, Workload, told_by_tasks};
+use crate::targets::hosts::unit_names::readiness_unit;
 use crate::targets::hosts::{Hosts, task};
 use crate::targets::shell;
 use crate::template;
@@ -104,19 +105,9 @@ impl Hosts {
     }
 }
 
-/// The name of the units. A dot is in no name of a task.
-fn unit(plan: &Plan) -> String {
-    format!("{}.readiness", plan.identity().project())
-}
-
-/// The timer, as systemd names it.
-pub(super) fn timer(plan: &Plan) -> String {
-    format!("{}.timer", unit(plan))
-}
-
 /// The system files of a host whose metrics are collected, by their paths below the root.
 pub(super) fn files(plan: &Plan) -> [(String, File); 3] {
-    let (unit, project) = (unit(plan), plan.identity().project());
+    let (unit, project) = (readiness_unit(plan), plan.identity().project());
     let file = |path: String, text: String, cost: Cost| {
         let file = File::text(format!("# {}\n{text}", header(&plan.cluster)));
         (path, file.read_by("the host itself", cost))
@@ -172,7 +163,7 @@ fn record(plan: &Plan) -> String {
         "record-readiness.sh",
         include_str!("record-readiness.sh.hbs"),
         &json!({
-            "unit": unit(plan),
+            "unit": readiness_unit(plan),
             "home": Hosts::folder(plan),
             "state": state,
             "folder": folder.to_string(),

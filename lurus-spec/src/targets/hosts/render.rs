@@ -3,18 +3,17 @@
 use std::collections::BTreeSet;
 
 use crate::file_tree::{File, FileTree, TreePath};
-use crate::literal::{HostName, Name};
-use crate::model::public::bracketed;
+use crate::literal::HostName;
 use crate::plan::{Cost, Index, Member, Plan, Symbol, Text, Workload};
 use crate::targets::clients::{CLIENTS, clients};
 use crate::targets::compose::{Delivery, Deployed, Scripts, Services, write};
 use crate::targets::hosts::firewall::Firewall;
 use crate::targets::hosts::machine::machines;
+use crate::targets::hosts::symbols::fill;
 use crate::targets::hosts::time_servers::TimeServers;
 use crate::targets::hosts::{
     apply, differences, inside, names, playbook, probes, readiness, rollout, ssh_config, system,
 };
-use crate::targets::referred::port;
 use crate::yaml::{Node, map, seq};
 
 pub(super) fn render(plan: &Plan) -> FileTree {
@@ -137,48 +136,4 @@ fn with_names(
     network
         .with_some("hostname", hostname)
         .with("extra_hosts", seq(entries))
-}
-
-pub(super) fn fill(index: &Index<'_>, member: &Member, symbol: &Symbol) -> String {
-    let beside = |workload: &Name, port: &str| index.here(workload, port, &member.host);
-    let is_inside = || {
-        let own = index.member(&member.name);
-        own.is_some_and(|(workload, _)| inside::is_inside(workload))
-    };
-    match symbol {
-        Symbol::OwnName => member.name.as_str().to_owned(),
-        Symbol::OwnIndex => member.index.to_string(),
-        Symbol::OwnHost => member.host.as_str().to_owned(),
-        Symbol::OwnBind if is_inside() => "0.0.0.0".to_owned(),
-        Symbol::OwnAddress | Symbol::OwnIp | Symbol::OwnBind => member.address.to_string(),
-        Symbol::IfPublic(before, after) => {
-            let addresses = index.inventory.bound_addresses(&member.host).into_iter();
-            addresses
-                .flat_map(|ip| [before.clone(), bracketed(ip), after.clone()])
-                .collect()
-        }
-        Symbol::OwnPort(name) => port(member, name),
-        Symbol::FirstElse(first, others) => if member.index == 1 { first } else { others }.clone(),
-        Symbol::Beside(workload, name) => {
-            let beside = beside(workload, name);
-            format!("{}:{}", beside.address, port(beside, name))
-        }
-        Symbol::BesideAddress(workload, name) => beside(workload, name).address.to_string(),
-        Symbol::BesidePort(workload, name) => port(beside(workload, name), name),
-        Symbol::EachBeside(workload, name) => index
-            .serving(workload, name, &member.host)
-            .iter()
-            .map(|beside| format!("{}:{}", beside.address, port(beside, name)))
-            .collect::<Vec<_>>()
-            .join(" "),
-        Symbol::Outside(other, name)
-        | Symbol::Inside(other, name)
-        | Symbol::Lasting(other, name) => {
-            let (_, other) = index.named(other);
-            format!("{}:{}", other.address, port(other, name))
-        }
-        Symbol::Secret(_) | Symbol::SecretInUrl(_) => {
-            unreachable!("a checked plan has secrets in variables only")
-        }
-    }
 }

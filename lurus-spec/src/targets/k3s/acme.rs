@@ -8,9 +8,9 @@ use base64::prelude::{BASE64_STANDARD, Engine as _};
 
 use crate::literal::{Name, Port};
 use crate::plan::{Plan, ServedName};
-use crate::targets::k3s::edge::{self, ANNOTATION, CONTROLLER};
-use crate::targets::k3s::group::object;
-use crate::targets::k3s::network::tcp;
+use crate::targets::k3s::metadata::object;
+use crate::targets::k3s::network::{self, tcp};
+use crate::targets::k3s::traefik::{ANNOTATION, CONTROLLER};
 use crate::yaml::{Node, map, seq};
 
 pub(super) const ISSUERS: &str = "bootstrap/issuers.yaml";
@@ -77,7 +77,7 @@ pub(super) fn solver_policy(plan: &Plan) -> Option<Node> {
     certificates(plan).first()?;
     let solvers = map([("acme.cert-manager.io/http01-solver", "true")]);
     let rule = map([
-        ("from", seq([edge::caller()])),
+        ("from", seq([network::caller()])),
         ("ports", seq([tcp(SOLVER_PORT)])),
     ]);
     let spec = map([("podSelector", map([("matchLabels", solvers)]))])

@@ -9,11 +9,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::file_tree::digest;
 use crate::literal::{Cidr, Ip, Name};
 use crate::model::Identity;
-use crate::plan::{Kind, Member, Plan, Workload};
+use crate::plan::{Kind, Member, Plan, Role, RoleHolder, Workload};
 use crate::targets::Names;
-use crate::targets::k3s::election::service_of;
 use crate::targets::k3s::ranges::Ranges;
-use crate::targets::k3s::storage;
+use crate::targets::migration::MIGRATION;
 use crate::targets::numbers::spread;
 use crate::targets::tls::floating;
 
@@ -135,7 +134,7 @@ pub(super) fn fixed(plan: &Plan) -> Fixed {
 /// Where the fixed addresses of a cluster begin. With a storage class that follows from its namespace, so that clusters can share
 /// a K3S. Others may be running already, and a Service cannot change its address.
 fn first_fixed(plan: &Plan) -> u32 {
-    if storage::chosen_class(plan).is_none() {
+    if chosen_class(plan).is_none() {
         return FIXED.start;
     }
     let digest = digest(namespace(plan.identity()).as_bytes());
@@ -147,4 +146,28 @@ fn first_fixed(plan: &Plan) -> u32 {
 fn candidates(services: Cidr, first: u32, name: &Name) -> impl Iterator<Item = Ip> {
     let count = u64::from(FIXED.end - FIXED.start);
     spread(name, count).filter_map(move |nth| services.nth(first + u32::try_from(nth).ok()?))
+}
+
+/// The Service that leads to the member with a role.
+pub(super) fn service_of(group: &Name, role: &Role) -> String {
+    match &role.held {
+        RoleHolder::Lock(lock) => lock.clone(),
+        RoleHolder::By(_) | RoleHolder::Following(_) | RoleHolder::All => {
+            format!("{group}-{}", role.name)
+        }
+    }
+}
+
+pub(super) fn chosen_class(plan: &Plan) -> Option<&Name> {
+    plan.storage_class.as_ref()
+}
+
+/// Whether all members of a group are the pods of one Deployment.
+pub fn is_deployment(plan: &Plan, workload: &Workload) -> bool {
+    plan.delegated.interchangeable.contains(&workload.name)
+}
+
+/// The name of the objects beside the Job. No object of a group has a dot.
+pub(super) fn of_migration(workload: &Workload) -> String {
+    format!("{}.{MIGRATION}", workload.name)
 }

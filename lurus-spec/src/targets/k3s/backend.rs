@@ -8,7 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::literal::Name;
 use crate::plan::{Destination, Plan, PortName, Route};
 use crate::targets::k3s::address::{any, namespace};
-use crate::targets::k3s::group::{head, ports, selected};
+use crate::targets::k3s::fields::ports;
+use crate::targets::k3s::metadata::{head, selected};
 use crate::yaml::{Node, map};
 
 /// A kind of route that needs a Service of its own.

@@ -5,15 +5,16 @@
 
 use crate::component::{Check, Rule};
 use crate::literal::Name;
-use crate::plan::{Edge, Member, Plan, Platform as _, Symbol, Text, Workload};
+use crate::plan::{Edge, Plan, Platform as _, Workload};
 use crate::report::{Origin, Report};
-use crate::targets::k3s::bootstrap::{IMAGE, Nodes, Release};
-use crate::targets::k3s::controller::parts;
-use crate::targets::k3s::fill::{Filler, of_files};
-use crate::targets::k3s::pod::identity;
+use crate::targets::k3s::edge::{ENDS, ONCE};
+use crate::targets::k3s::fields::identity;
+use crate::targets::k3s::fill::Filler;
+use crate::targets::k3s::findings::{omit, origin, unsayable};
 use crate::targets::k3s::ranges::{self, Ranges};
 use crate::targets::k3s::tls::is_tls;
-use crate::targets::k3s::{K3s, edge, name, room, user};
+use crate::targets::k3s::topology::{IMAGE, Nodes, Release};
+use crate::targets::k3s::{K3s, name, room, user};
 
 pub(super) const RULES: &[Rule] = &[
     CANNOT_GIVE,
@@ -59,36 +60,6 @@ Write `k3s = \"rancher/k3s:v1.36.8-k3s1\"` into `[images]`, and put all hosts on
     check: Check::Planned(founded),
 };
 
-pub(super) const ONCE: Rule = Rule {
-    code: "L0930",
-    ensures: "Ensure the K3S ingress controller can serve the names of every edge that it replaces.",
-    explain: "\
-On `hosts` and `local`, every edge of a description has its own servers, so two edges may serve the same name, or listen on
-different ports. On `k3s`, the K3S ingress controller replaces all of them. A name can be described only once there. Plain HTTP and HTTPS
-have one port each, and no other component may be reached from outside at these ports. All edges trust the same proxies. With the
-PROXY protocol, the controller cannot restrict who connects.
-
-Describe the name once, give all edges the same ports, or keep one of them there as a component:
-
-    cluster.keep(&edge, \"k3s\");",
-    source: "Kubernetes: Ingress; the entry points of Traefik in K3S, `web` and `websecure`",
-    check: Check::Planned(edge::once),
-};
-
-pub(super) const ENDS: Rule = Rule {
-    code: "L0931",
-    ensures: "Ensure the K3S ingress controller can route every request to a group of the cluster.",
-    explain: "\
-An Ingress can name only Services of its own namespace. So a route has no destination if it points outside the cluster, to a
-component that is left out on `k3s`, or to a component that would not forward requests with such a path. Without its own route,
-such a request would be answered by the component with a shorter matching path. A redirect needs a route of the same edge as its unused
-backend. Sticky sessions use a cookie here, so they do not work for gRPC.
-
-Route these requests to a component of the cluster that answers or forwards them, or leave the route out.",
-    source: "Kubernetes: IngressBackend; `providers.kubernetesIngress.allowExternalNameServices` of Traefik, off by default",
-    check: Check::Planned(edge::ends),
-};
-
 /// The kernel settings that pods may have under the strictest pod security standard.
 const SAFE_SETTINGS: &[&str] = &[
     "net.ipv4.ip_local_port_range",
@@ -101,11 +72,6 @@ const SAFE_SETTINGS: &[&str] = &[
     "net.ipv4.tcp_keepalive_time",
     "net.ipv4.tcp_syncookies",
 ];
-
-/// Where a workload is described.
-pub(super) fn origin(workload: &Workload) -> Option<Origin> {
-    workload.members.first().map(|member| member.origin.clone())
-}
 
 fn cannot_give(plan: &Plan, report: &mut Report) {
     let target = K3s.name();
@@ -194,74 +160,6 @@ fn beside_hosts(filler: &Filler<'_>, workload: &Workload) -> Vec<String> {
         "connections from its host's network to others",
     );
     refused
-}
-
-/// The help text that says how to leave a component out.
-pub(super) fn omit(component: &Name) -> String {
-    let variable = component.as_str().replace('-', "_");
-    format!(
-        "leave it out on this target: `cluster.omit(&{variable}, \"{}\")`",
-        K3s.name()
-    )
-}
-
-/// The texts of a workload that do not fit into one template for all pods of a group.
-pub(super) fn unsayable(filler: &Filler<'_>, workload: &Workload) -> Vec<(String, String)> {
-    let split = "split it into a component for its first member and one for the others";
-    let mut missing = Vec::new();
-    let mut miss = |what: String, help: &str| missing.push((what, help.to_owned()));
-    let parts = parts(workload);
-    let to_all = |said: &dyn Fn(&[Member]) -> bool| {
-        let mut parts = parts.iter();
-        parts.all(|part| said(part.members(workload)))
-    };
-    let sayable =
-        |text: &Text| to_all(&|members| filler.templated(workload, members, text).is_some());
-    let reserved = filler.plan.identity().reserved();
-    for (name, text) in &workload.env {
-        if !sayable(text) {
-            let what = format!("a variable `{name}` that differs between members");
-            miss(what, split);
-        }
-        if name.as_str().starts_with(reserved) {
-            let what = format!("the variable `{name}`, because the name is reserved");
-            let help = format!("choose a name that does not begin with `{reserved}`");
-            miss(what, &help);
-        }
-    }
-    let mut command = workload
-        .container
-        .entrypoint
-        .iter()
-        .chain(&workload.command);
-    if !command.all(sayable) {
-        miss("a command that differs between members".to_owned(), split);
-    }
-    let asked_inside = workload.health.iter().filter(|_| workload.ready.is_none());
-    let probed = |text: &Text| to_all(&|members| filler.probed(workload, members, text).is_some());
-    for health in asked_inside {
-        if !health.command.iter().all(probed) {
-            let what = "a health check that differs between members".to_owned();
-            miss(what, "check it over the network instead");
-        }
-    }
-    if !workload.container.setup.iter().all(probed) {
-        let what = "a setup command that differs between members".to_owned();
-        miss(
-            what,
-            "pass the value with `.env(…)`, and let the command read that variable",
-        );
-    }
-    if parts.len() > 1 && !workload.volumes.is_empty() {
-        let what = "volumes, because its first member differs".to_owned();
-        miss(what, split);
-    }
-    let may_be_any = workload.volumes.is_empty() && !workload.is_of_hosts();
-    if may_be_any && of_files(workload).contains(&Symbol::OwnHost) {
-        let help = "pass the name in a variable: the member may run on any host";
-        miss("a file with its host's name".to_owned(), help);
-    }
-    missing
 }
 
 fn founded(plan: &Plan, report: &mut Report) {

@@ -6,58 +6,15 @@
 
 use crate::file_tree::digest;
 use crate::literal::Duration;
-use crate::plan::{Kind, Member, Plan, Runs, Symbol, Workload};
-use crate::targets::k3s::address::pod;
-use crate::targets::k3s::deployment::{deployment, is_deployment};
-use crate::targets::k3s::fill::of_template;
-use crate::targets::k3s::group::{head, labels, named_of_group, of_group, selected, selector};
-use crate::targets::k3s::pod::{Template, int, whole_seconds};
+use crate::plan::{Kind, Plan, Runs, Workload};
+use crate::targets::k3s::address::{is_deployment, pod};
+use crate::targets::k3s::deployment::deployment;
+use crate::targets::k3s::fields::{int, whole_seconds};
+use crate::targets::k3s::metadata::{head, labels, named_of_group, of_group, selected, selector};
+use crate::targets::k3s::part::{PART, Part};
+use crate::targets::k3s::pod::Template;
 use crate::targets::k3s::storage::claimed;
 use crate::yaml::{Node, map, seq};
-
-/// The label of the pods of one part of a group.
-pub(super) const PART: &str = "part";
-
-/// Members of a group that share one template.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Part {
-    Whole,
-    /// The first, which has other settings.
-    First,
-    /// All but the first.
-    Others,
-}
-
-impl Part {
-    pub(super) fn members(self, workload: &Workload) -> &[Member] {
-        let all = &workload.members[..];
-        match self {
-            Self::Whole => all,
-            Self::First => all.get(..1).unwrap_or_default(),
-            Self::Others => all.get(1..).unwrap_or_default(),
-        }
-    }
-
-    /// The value of its pods' label; `None` if the group has only one part.
-    pub(super) fn label(self) -> Option<&'static str> {
-        match self {
-            Self::Whole => None,
-            Self::First => Some("first"),
-            Self::Others => Some("others"),
-        }
-    }
-}
-
-pub(super) fn parts(workload: &Workload) -> &'static [Part] {
-    let differs =
-        |symbol: &Symbol| matches!(symbol, Symbol::FirstElse(first, others) if first != others);
-    let split = workload.members.len() > 1 && of_template(workload).into_iter().any(differs);
-    if split {
-        &[Part::First, Part::Others]
-    } else {
-        &[Part::Whole]
-    }
-}
 
 pub(super) fn controller(plan: &Plan, template: &Template<'_>) -> Node {
     let workload = template.workload;

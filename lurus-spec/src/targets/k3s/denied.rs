@@ -1,9 +1,9 @@
 //! Paths that the edge refuses. An Ingress cannot answer by itself, so they get one of their own, which admits no client.
 
+use crate::component::Rule;
 use crate::plan::spelling::{self, Spellings};
 use crate::plan::{DeniedPath, Edge, Plan, ServedName};
 use crate::report::Report;
-use crate::targets::k3s::check::ENDS;
 use crate::yaml::{Node, map, seq};
 
 /// Above the priority of every other route, which is the length of its rule.
@@ -36,7 +36,7 @@ pub(super) fn paths(plan: &Plan, name: &ServedName) -> Vec<String> {
 }
 
 /// Finds the routes that are another spelling of a refused path: the rule of an Ingress has no exceptions.
-pub(super) fn check(plan: &Plan, edge: &Edge, report: &mut Report) {
+pub(super) fn check(rule: &Rule, plan: &Plan, edge: &Edge, report: &mut Report) {
     for name in &edge.names {
         for route in &name.routes {
             let refusing = of(plan, name).iter().find_map(|denied| {
@@ -47,7 +47,7 @@ pub(super) fn check(plan: &Plan, edge: &Edge, report: &mut Report) {
             });
             report.extend(refusing.map(|path| {
                 let title = format!("`k3s` cannot refuse {path} and serve {}", route.path);
-                ENDS.error(title)
+                rule.error(title)
                     .primary(route.origin.clone(), "a service may read it as that path")
                     .help(format!(
                         "rename one of them, or keep `{}` as a component with `cluster.keep(…)`",

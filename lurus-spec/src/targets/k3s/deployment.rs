@@ -4,17 +4,13 @@
 
 use serde_json::Value;
 
-use crate::plan::{Plan, Workload};
-use crate::targets::k3s::address::pod;
-use crate::targets::k3s::group::{of_group, selector};
-use crate::targets::k3s::pod::{MEMBER, Template, int};
+use crate::plan::Plan;
+use crate::targets::k3s::address::{is_deployment, pod};
+use crate::targets::k3s::fields::{MEMBER, int};
+use crate::targets::k3s::metadata::{of_group, selector};
+use crate::targets::k3s::pod::Template;
 use crate::targets::k3s::room;
 use crate::yaml::{Node, map};
-
-/// Whether all members of a group are the pods of one Deployment.
-pub fn is_deployment(plan: &Plan, workload: &Workload) -> bool {
-    plan.delegated.interchangeable.contains(&workload.name)
-}
 
 pub(super) fn deployment(plan: &Plan, template: &Template<'_>) -> Node {
     let workload = template.workload;

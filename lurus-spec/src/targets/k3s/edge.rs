@@ -14,27 +14,47 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::component::{Check, Rule};
 use crate::literal::{DomainName, HostName, Name, Port};
-use crate::plan::{
-    Access, Destination, Edge, Plan, Platform as _, PortName, Remote, Route, ServedName,
-};
+use crate::plan::{Access, Destination, Edge, Plan, Platform as _, PortName, Route, ServedName};
 use crate::report::{Origin, Report};
 use crate::targets::k3s::address::namespace;
-use crate::targets::k3s::check::{ENDS, ONCE};
-use crate::targets::k3s::group::head;
-use crate::targets::k3s::network::pods_in;
-use crate::targets::k3s::pod::{certificate, int, on_hosts};
+use crate::targets::k3s::fields::{certificate, int, on_hosts};
+use crate::targets::k3s::metadata::head;
+use crate::targets::k3s::traefik::{ANNOTATION, CONTROLLER, SPACE, serves_plain};
 use crate::targets::k3s::{K3s, acme, backend, denied, middleware};
 use crate::targets::numbers::seconds;
 use crate::yaml::{Node, map, seq};
 
-/// The name of the controller, and also of its Ingress class, its chart and its pods.
-pub(super) const CONTROLLER: &str = "traefik";
+pub(super) const ONCE: Rule = Rule {
+    code: "L0930",
+    ensures: "Ensure the K3S ingress controller can serve the names of every edge that it replaces.",
+    explain: "\
+On `hosts` and `local`, every edge of a description has its own servers, so two edges may serve the same name, or listen on
+different ports. On `k3s`, the K3S ingress controller replaces all of them. A name can be described only once there. Plain HTTP and HTTPS
+have one port each, and no other component may be reached from outside at these ports. All edges trust the same proxies. With the
+PROXY protocol, the controller cannot restrict who connects.
 
-const SPACE: &str = "kube-system";
+Describe the name once, give all edges the same ports, or keep one of them there as a component:
 
-/// The prefix of the Ingress annotations for this controller.
-pub(super) const ANNOTATION: &str = "traefik.ingress.kubernetes.io/router";
+    cluster.keep(&edge, \"k3s\");",
+    source: "Kubernetes: Ingress; the entry points of Traefik in K3S, `web` and `websecure`",
+    check: Check::Planned(once),
+};
+
+pub(super) const ENDS: Rule = Rule {
+    code: "L0931",
+    ensures: "Ensure the K3S ingress controller can route every request to a group of the cluster.",
+    explain: "\
+An Ingress can name only Services of its own namespace. So a route has no destination if it points outside the cluster, to a
+component that is left out on `k3s`, or to a component that would not forward requests with such a path. Without its own route,
+such a request would be answered by the component with a shorter matching path. A redirect needs a route of the same edge as its unused
+backend. Sticky sessions use a cookie here, so they do not work for gRPC.
+
+Route these requests to a component of the cluster that answers or forwards them, or leave the route out.",
+    source: "Kubernetes: IngressBackend; `providers.kubernetesIngress.allowExternalNameServices` of Traefik, off by default",
+    check: Check::Planned(ends),
+};
 
 /// The Ingress of each name, and the Services that only they use.
 pub(super) fn objects(plan: &Plan) -> Vec<Node> {
@@ -52,11 +72,6 @@ pub(super) fn objects(plan: &Plan) -> Vec<Node> {
         }
     }
     objects
-}
-
-/// Whether a proxy in front may terminate TLS and send its requests to the HTTP port. The redirect there believes it.
-pub(super) fn serves_plain(edge: &Edge) -> bool {
-    !edge.access.proxies.is_empty() && !edge.access.proxy_protocol
 }
 
 /// A backend for a name that only redirects: an Ingress needs one, although no request reaches it.
@@ -131,25 +146,6 @@ fn ingress(plan: &Plan, edge: &Edge, name: &ServedName, is_tls: bool, denied: &[
         .with("namespace", namespace(plan.identity()))
         .with("annotations", annotations);
     head("networking.k8s.io/v1", "Ingress", metadata).with("spec", spec)
-}
-
-/// The pods of the controller, as a network policy selects them. They connect to the groups behind the edge.
-pub(super) fn caller() -> Node {
-    pods_in(SPACE, "app.kubernetes.io/name", CONTROLLER)
-}
-
-/// The name of the port in the controller's pods that serves an address; `None` unless that is one of the cluster's own sites.
-pub(super) fn entry_point(plan: &Plan, remote: &Remote) -> Option<&'static str> {
-    let is_served = |served: &ServedName| {
-        let before = remote.host.as_str().strip_suffix(served.name.as_str());
-        before.is_some_and(|before| before.is_empty() || served.below && before.ends_with('.'))
-    };
-    let edge = plan
-        .edges
-        .iter()
-        .find(|edge| edge.names.iter().any(is_served))?;
-    let mut ports = [(edge.https, "websecure"), (edge.http, "web")].into_iter();
-    ports.find_map(|(port, name)| (port == remote.port).then_some(name))
 }
 
 /// The hosts on which users reach the edge.
@@ -385,7 +381,7 @@ fn has_port(plan: &Plan, group: &Name, port: &PortName) -> bool {
 /// Refuses options that the controller lacks, and warns of routes for assets, because the controller does not ask another pod after a 404.
 pub(super) fn assets(plan: &Plan, report: &mut Report) {
     for edge in &plan.edges {
-        denied::check(plan, edge, report);
+        denied::check(&ENDS, plan, edge, report);
         if edge.access.trusts_headers() {
             let component = &edge.component;
             report.push(

@@ -5,11 +5,10 @@
 //! it, so clients are routed away from a lost member in the same step in which another takes its place. Such an object exists only
 //! as long as a Service has the same name.
 
-use crate::literal::Name;
 use crate::model::Identity;
 use crate::plan::{Election, Elections, Member, Plan, Role, RoleHolder, Workload};
-use crate::targets::k3s::address::{namespace, pod};
-use crate::targets::k3s::group::{POD_NAME, in_space, named_of_group, of_group, selected};
+use crate::targets::k3s::address::{namespace, pod, service_of};
+use crate::targets::k3s::metadata::{POD_NAME, in_space, named_of_group, of_group, selected};
 use crate::yaml::{Node, map, seq};
 
 /// The label by which members of one election find each other.
@@ -32,16 +31,6 @@ pub(super) fn elections(identity: Identity<'_>) -> Elections {
         scope_mark: identity.mark(SCOPE_LABEL),
         role_mark: identity.mark(ROLE_LABEL),
         marks: vec![(INSTANCE_LABEL, identity.cluster.to_string())],
-    }
-}
-
-/// The Service that leads to the member with a role.
-pub(super) fn service_of(group: &Name, role: &Role) -> String {
-    match &role.held {
-        RoleHolder::Lock(lock) => lock.clone(),
-        RoleHolder::By(_) | RoleHolder::Following(_) | RoleHolder::All => {
-            format!("{group}-{}", role.name)
-        }
     }
 }
 

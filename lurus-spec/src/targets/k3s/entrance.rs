@@ -5,10 +5,10 @@
 
 use crate::literal::{Image, Size};
 use crate::plan::{Kind, Plan};
-use crate::targets::k3s::address::{any, of_member, of_service};
-use crate::targets::k3s::bootstrap::IMAGE;
-use crate::targets::k3s::deployment::is_deployment;
-use crate::targets::k3s::pod::{LEAST, Template, resources, restricted};
+use crate::targets::k3s::address::{any, is_deployment, of_member, of_service};
+use crate::targets::k3s::fields::{LEAST, resources, restricted};
+use crate::targets::k3s::pod::Template;
+use crate::targets::k3s::topology::IMAGE;
 use crate::yaml::{Node, map, seq};
 
 /// A part of every release of K3S, which has it for its own helpers: a shell with `nc`.

@@ -9,8 +9,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::literal::{Ip, Name};
 use crate::model::Identity;
 use crate::plan::{Index, Member, Piece, Plan, Spelling, Symbol, Text, Workload};
-use crate::targets::k3s::address::{any, fixed, has_fixed, of_member, of_service, pod};
-use crate::targets::k3s::deployment::is_deployment;
+use crate::targets::k3s::address::{
+    any, fixed, has_fixed, is_deployment, of_member, of_service, pod,
+};
 use crate::targets::referred::port;
 
 /// The variable with the name of the pod, which is also the member's name. This name and the next three get the reserved

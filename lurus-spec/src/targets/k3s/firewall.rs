@@ -11,14 +11,11 @@ use crate::literal::{Cidr, Ip, Port};
 use crate::model::Host;
 use crate::plan::{Member, Plan, Workload};
 use crate::report::Report;
-use crate::targets::k3s::bootstrap::{API_PORT, Nodes};
 use crate::targets::k3s::monitor;
 use crate::targets::k3s::ranges::Ranges;
+use crate::targets::k3s::topology::{API_PORT, KUBELET, Nodes, STORE};
 use crate::targets::packet_filter::{Accept, Callers, PacketFilter, Packets, Sources};
 
-/// The store that the servers share: the ports for clients and for peers.
-pub(super) const STORE: [Port; 2] = [Port::constant(2379), Port::constant(2380)];
-pub(super) const KUBELET: Port = Port::constant(10250);
 /// The pod network between hosts, over UDP.
 const TUNNEL: Port = Port::constant(8472);
 

@@ -7,15 +7,15 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::literal::{Cidr, Name};
 use crate::plan::{Kind, Outside, Plan, PortName, Workload};
-use crate::targets::k3s::address::{any, has_fixed, namespace, namespace_of, outside, pod, ready};
-use crate::targets::k3s::controller::{Part, budget, controller, parts};
+use crate::targets::k3s::address::{any, has_fixed, outside, pod, ready};
+use crate::targets::k3s::controller::{budget, controller};
+use crate::targets::k3s::fields::{MEMBER, ports};
 use crate::targets::k3s::fill::Filler;
-use crate::targets::k3s::pod::{MEMBER, Template, sockets};
+use crate::targets::k3s::metadata::{POD_NAME, named_of_group, of_group, selected};
+use crate::targets::k3s::part::{Part, parts};
+use crate::targets::k3s::pod::Template;
 use crate::targets::k3s::{election, middleware, monitor, network};
 use crate::yaml::{Node, map, seq};
-
-/// The label that names the pod of a StatefulSet.
-pub(super) const POD_NAME: &str = "statefulset.kubernetes.io/pod-name";
 
 /// The templates of the pods of a workload: one for each of its parts, of which there is at least one.
 pub(super) fn templates<'a>(filler: &'a Filler<'a>, workload: &'a Workload) -> Vec<Template<'a>> {
@@ -74,79 +74,6 @@ fn account(plan: &Plan, workload: &Workload) -> Node {
             "imagePullSecrets",
             super::login::pull_secrets(plan, workload),
         )
-}
-
-/// The head of any object.
-pub(super) fn head(version: &str, kind: &str, metadata: Node) -> Node {
-    map([("apiVersion", version), ("kind", kind)]).with("metadata", metadata)
-}
-
-/// The head of an object in the cluster's namespace that belongs to no group.
-pub(super) fn object(version: &str, kind: &str, plan: &Plan, name: &str) -> Node {
-    let metadata = map([("name", name), ("namespace", &namespace(plan.identity()))]);
-    head(version, kind, metadata)
-}
-
-/// The head of the object that has the name of its group.
-pub(super) fn of_group(version: &str, kind: &str, plan: &Plan, workload: &Workload) -> Node {
-    named_of_group(version, kind, plan, workload, workload.name.as_str())
-}
-
-/// The head of an object of a group.
-pub(super) fn named_of_group(
-    version: &str,
-    kind: &str,
-    plan: &Plan,
-    workload: &Workload,
-    name: &str,
-) -> Node {
-    let space = namespace_of(plan.identity(), workload);
-    in_space(version, kind, &space, plan, workload, name)
-}
-
-/// The head of an object of a group in the given namespace.
-pub(super) fn in_space(
-    version: &str,
-    kind: &str,
-    space: &str,
-    plan: &Plan,
-    workload: &Workload,
-    name: &str,
-) -> Node {
-    let metadata =
-        map([("name", name), ("namespace", space)]).with("labels", labels(plan, workload));
-    head(version, kind, metadata)
-}
-
-pub(super) fn selector(plan: &Plan, group: &Name) -> Node {
-    map([("matchLabels", selected(plan, group))])
-}
-
-/// The labels that select the pods of a group. Kubernetes does not allow a change of them.
-pub(super) fn selected(plan: &Plan, group: &Name) -> Node {
-    map([
-        ("app.kubernetes.io/name", group.as_str()),
-        ("app.kubernetes.io/instance", plan.cluster.as_str()),
-    ])
-}
-
-pub(super) fn labels(plan: &Plan, workload: &Workload) -> Node {
-    selected(plan, &workload.name)
-        .with("app.kubernetes.io/component", workload.component.as_str())
-        .with("app.kubernetes.io/part-of", workload.stack.as_str())
-        .with("app.kubernetes.io/managed-by", plan.identity().word())
-}
-
-/// The ports that a Service of a group has: all, or only these.
-pub(super) fn ports(workload: &Workload, wanted: Option<&BTreeSet<&PortName>>) -> Node {
-    let is_wanted = |name: &PortName| wanted.is_none_or(|names| names.contains(name));
-    let sockets = sockets(workload).filter(|(port, ..)| is_wanted(&port.name));
-    seq(sockets.map(|(port, name, protocol)| {
-        map([("name", name.as_str())])
-            .with("port", port.port)
-            .with("targetPort", name)
-            .with_some("protocol", protocol)
-    }))
 }
 
 fn services(filler: &Filler<'_>, workload: &Workload, asked: &BTreeSet<&Name>) -> Vec<Node> {

@@ -9,9 +9,10 @@ use crate::literal::{Duration, Name};
 use crate::plan::forwarding::{self, DROPPED, OF_PROXIES};
 use crate::plan::{Edge, Plan, ServedName};
 use crate::targets::k3s::address::namespace;
-use crate::targets::k3s::group::object;
-use crate::targets::k3s::pod::int;
-use crate::targets::k3s::{denied, edge, ownership};
+use crate::targets::k3s::denied;
+use crate::targets::k3s::fields::int;
+use crate::targets::k3s::metadata::{self, object};
+use crate::targets::k3s::traefik;
 use crate::targets::numbers::seconds;
 use crate::yaml::{Node, map, seq};
 
@@ -77,7 +78,7 @@ pub(super) fn with_transport(plan: &Plan, group: &Name, mut service: Node) -> No
     let mut routed = plan.edges.iter().flat_map(Edge::groups);
     if routed.any(|(own, _)| own == group) {
         let key = "traefik.ingress.kubernetes.io/service.serverstransport";
-        ownership::set(
+        metadata::set(
             &mut service,
             "annotations",
             &[(key, &reference(plan, OPTIONS))],
@@ -98,7 +99,7 @@ pub(super) fn of(plan: &Plan, edge: &Edge, name: &ServedName, is_tls: bool) -> V
     };
     add("allow", "ipAllowList", allowed(plan, edge));
     if !is_tls {
-        let has_own_port = edge.https.get() != 443 && !edge::serves_plain(edge);
+        let has_own_port = edge.https.get() != 443 && !traefik::serves_plain(edge);
         let https = map([("scheme", "https")])
             .with_some("port", has_own_port.then(|| edge.https.to_string()))
             .with("permanent", true);
@@ -139,7 +140,7 @@ fn removed_headers(edge: &Edge) -> Node {
     let (open_to, proxies) = (&edge.access.open_to, &edge.access.proxies);
     // A Middleware cannot ask who sent a header.
     let admits_only_proxies =
-        edge::serves_plain(edge) && !open_to.is_empty() && open_to.is_subset(proxies);
+        traefik::serves_plain(edge) && !open_to.is_empty() && open_to.is_subset(proxies);
     // Traefik itself takes `X-Forwarded-Port` and `-Prefix` only from trusted proxies.
     let of_proxies = OF_PROXIES
         .into_iter()

@@ -7,12 +7,12 @@ use serde::Serialize;
 
 use crate::file_tree::{digest, header};
 use crate::plan::{Kind, Migration, Plan, SharedVolume, Workload};
-use crate::targets::k3s::address::{namespace, pod};
-use crate::targets::k3s::controller::Part;
+use crate::targets::k3s::address::{chosen_class, namespace, of_migration, pod};
 use crate::targets::k3s::fill::Filler;
-use crate::targets::k3s::group::object;
+use crate::targets::k3s::metadata::{self, object};
+use crate::targets::k3s::part::Part;
 use crate::targets::k3s::pod::Template;
-use crate::targets::k3s::storage::{chosen_class, claimed};
+use crate::targets::k3s::storage::claimed;
 use crate::targets::k3s::{K3s, login, migration_gate, network, ownership};
 use crate::targets::migration::{MIGRATION, script};
 use crate::targets::shell;
@@ -39,18 +39,13 @@ struct Claim {
     text: String,
 }
 
-/// The name of the objects beside the Job. No object of a group has a dot.
-pub(super) fn name(workload: &Workload) -> String {
-    format!("{}.{MIGRATION}", workload.name)
-}
-
 /// The name of the Job, and the objects of the manifest.
 pub(super) fn objects(
     filler: &Filler<'_>,
     workload: &Workload,
     migration: &Migration,
 ) -> (String, Vec<Node>) {
-    let (plan, name) = (filler.plan, name(workload));
+    let (plan, name) = (filler.plan, of_migration(workload));
     let mark = plan.identity().mark(MIGRATION);
     let labels = map([(mark.clone(), workload.name.as_str())]);
     let task = as_task(workload, migration);
@@ -70,7 +65,7 @@ pub(super) fn objects(
     );
 
     let mut config = object("v1", "ConfigMap", plan, &name).with_filled("data", files);
-    ownership::set(&mut config, "annotations", &[("current-job", &job)]);
+    metadata::set(&mut config, "annotations", &[("current-job", &job)]);
     let account = object("v1", "ServiceAccount", plan, &name)
         .with("automountServiceAccountToken", false)
         .with_some("imagePullSecrets", login::pull_secrets(plan, workload));
@@ -89,10 +84,10 @@ pub(super) fn objects(
     let spec = map([("backoffLimit", Node::Int(0)), ("template", pods)]);
     // It is the record that this release has migrated, which a revert needs. Pruning would also stop it while it runs.
     let mut run = object("batch/v1", "Job", plan, &job).with("spec", spec);
-    ownership::set(&mut run, "annotations", &ownership::NEVER_PRUNED);
+    metadata::set(&mut run, "annotations", &ownership::NEVER_PRUNED);
     objects.push(run);
     for object in &mut objects {
-        ownership::set(object, "labels", &[(&mark, workload.name.as_str())]);
+        metadata::set(object, "labels", &[(&mark, workload.name.as_str())]);
     }
     (job, objects)
 }
@@ -120,7 +115,7 @@ pub(super) fn script_text(
         space: namespace(plan.identity()),
         service: workload.name.to_string(),
         job: job.to_owned(),
-        config_map: name(workload),
+        config_map: of_migration(workload),
         timeout: migration.timeout.to_string(),
         header,
     };

@@ -2,11 +2,9 @@
 //! every application with its image. It reads their state from the API, with a token that no other container of the pod gets.
 
 use crate::plan::{Kind, Plan, RoleHolder, Workload};
-use crate::targets::k3s::address::namespace;
-use crate::targets::k3s::deployment::is_deployment;
+use crate::targets::k3s::address::{self, is_deployment, namespace};
 use crate::targets::k3s::entrance::helper;
-use crate::targets::k3s::group::object;
-use crate::targets::k3s::migration;
+use crate::targets::k3s::metadata::object;
 use crate::targets::k3s::pod::Template;
 use crate::targets::migration::MIGRATION;
 use crate::yaml::{Node, map, seq};
@@ -36,7 +34,7 @@ impl Template<'_> {
         for migrating in awaited(plan, workload) {
             // A migration is rendered before those that follow it, and does not wait for them.
             let job = self.filler.migrations.get(&migrating.name);
-            let name = migration::name(migrating);
+            let name = address::of_migration(migrating);
             conditions.extend(job.map(|job| format!("migrated {name} {job}{deployment}")));
         }
         let mut script = include_str!("migration_gate.sh").to_owned();
@@ -45,7 +43,10 @@ impl Template<'_> {
             let stores = plan.before_migration(workload).into_iter();
             conditions.extend(stores.flat_map(|store| of_store(plan, store)));
             let own = format!("{}={}", plan.identity().mark(MIGRATION), workload.name);
-            conditions.push(format!("may_start {} {own}", migration::name(workload)));
+            conditions.push(format!(
+                "may_start {} {own}",
+                address::of_migration(workload)
+            ));
             script += include_str!("migration_stores.sh");
             variables.push(field("JOB", "metadata.labels['job-name']"));
         }
@@ -94,7 +95,10 @@ fn of_store(plan: &Plan, store: &Workload) -> Vec<String> {
 
 /// What the migration of a workload may read, and those that wait for it.
 pub(super) fn rights(plan: &Plan, migrating: &Workload) -> [Node; 2] {
-    let (name, version) = (migration::name(migrating), "rbac.authorization.k8s.io/v1");
+    let (name, version) = (
+        address::of_migration(migrating),
+        "rbac.authorization.k8s.io/v1",
+    );
     let rule = |group: &str, resource: &str, verb: &str| {
         map([
             ("apiGroups", group),
@@ -119,7 +123,7 @@ pub(super) fn rights(plan: &Plan, migrating: &Workload) -> [Node; 2] {
                 workload
                     .migration
                     .as_ref()
-                    .map(|_| migration::name(workload)),
+                    .map(|_| address::of_migration(workload)),
             );
         }
     }

@@ -14,12 +14,15 @@ mod command;
 mod config;
 mod controller;
 mod denied;
-pub mod deployment;
+mod deployment;
+mod directory;
 mod dns;
 mod edge;
 mod election;
 mod entrance;
+mod fields;
 mod fill;
+mod findings;
 mod firewall;
 mod flux;
 mod given_servers;
@@ -27,6 +30,7 @@ mod group;
 mod image_volumes;
 mod login;
 pub mod manifests;
+mod metadata;
 mod middleware;
 pub mod migration;
 mod migration_gate;
@@ -37,6 +41,7 @@ mod network;
 mod node;
 mod outside;
 mod ownership;
+mod part;
 mod pod;
 mod probe;
 mod ranges;
@@ -51,10 +56,15 @@ mod start;
 pub mod state;
 mod storage;
 mod tls;
+mod topology;
+mod traefik;
 mod user;
 
 #[cfg(test)]
 mod tests;
+
+pub use self::address::is_deployment;
+pub use self::start::secret_manifests;
 
 use crate::component::Rule;
 use crate::file_tree::FileTree;
@@ -107,7 +117,7 @@ impl Platform for K3s {
     }
 
     fn role_address(&self, cluster: Identity<'_>, group: &Name, role: &Role) -> Option<String> {
-        let service = election::service_of(group, role);
+        let service = address::service_of(group, role);
         Some(address::of_service(cluster, &service))
     }
 
@@ -182,7 +192,7 @@ impl Target for K3s {
 
     fn upgrades(&self) -> &'static [Upgrade] {
         &[Upgrade {
-            image: bootstrap::IMAGE,
+            image: topology::IMAGE,
             mark: "",
             step: VersionStep::NextMinor,
             instead: "Kubernetes servers cannot skip a minor version or go back: pin each version in turn, and update all \

@@ -5,7 +5,7 @@
 
 use crate::plan::{About, Kind, Member, Plan, PortName, Scrape, Workload};
 use crate::targets::k3s::address::{namespace_of, of_member, pod};
-use crate::targets::k3s::group::{named_of_group, of_group, selector};
+use crate::targets::k3s::metadata::{named_of_group, of_group, selector};
 use crate::targets::k3s::tls::{is_tls, verification};
 use crate::yaml::{Node, map, seq};
 

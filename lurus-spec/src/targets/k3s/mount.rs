@@ -6,10 +6,11 @@
 use std::collections::BTreeSet;
 
 use crate::literal::{AbsPath, Size};
-use crate::plan::{Member, Tls, Workload, checked};
+use crate::plan::{Tls, checked};
 use crate::targets::k3s::address::pod;
+use crate::targets::k3s::fields::{HOST_FIELD, bytes, certificate};
 use crate::targets::k3s::fill::{OWN_HOST, OWN_NAME};
-use crate::targets::k3s::pod::{HOST_FIELD, Template, bytes, certificate};
+use crate::targets::k3s::pod::Template;
 use crate::targets::k3s::tls::secret;
 use crate::yaml::{Node, map, seq};
 
@@ -105,7 +106,7 @@ impl Template<'_> {
             };
             let name = format!("config-{number}");
             if self.is_migration {
-                let files = source(super::migration::name(workload), &|_| true);
+                let files = source(super::address::of_migration(workload), &|_| true);
                 return volume(name, "configMap", files);
             }
             let parts = self.config_parts(number).into_iter();
@@ -175,14 +176,5 @@ impl Template<'_> {
         } else {
             (OWN_NAME, "metadata.name")
         }
-    }
-}
-
-/// The folder of a member among files that differ from member to member.
-pub(super) fn own_folder(workload: &Workload, member: &Member) -> String {
-    if member.of_host {
-        member.host.to_string()
-    } else {
-        pod(workload, member)
     }
 }

@@ -8,10 +8,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::literal::{Cidr, Name, Port};
 use crate::plan::{Edge, Plan, PortName, Workload};
-use crate::targets::k3s::bootstrap::{API_PORT, Nodes};
-use crate::targets::k3s::group::{object, of_group, selector};
-use crate::targets::k3s::pod::sockets;
-use crate::targets::k3s::{edge, migration_gate, monitor, storage};
+use crate::targets::k3s::address;
+use crate::targets::k3s::fields::sockets;
+use crate::targets::k3s::metadata::{object, of_group, selector};
+use crate::targets::k3s::topology::{API_PORT, Nodes};
+use crate::targets::k3s::traefik::{self, CONTROLLER, SPACE};
+use crate::targets::k3s::{migration_gate, monitor};
 use crate::yaml::{Node, map, seq};
 
 /// The policies for all pods: they allow no connections except to the DNS server.
@@ -71,7 +73,7 @@ pub(super) fn policy(plan: &Plan, workload: &Workload) -> Option<Node> {
     }
     let routed = plan.edges.iter().flat_map(Edge::groups);
     let routed = routed.filter(|(group, _)| *group == own);
-    let_in(edge::caller(), routed.map(|(_, port)| port).collect());
+    let_in(caller(), routed.map(|(_, port)| port).collect());
     let spec = map([("podSelector", selector(plan, own))])
         .with("policyTypes", seq(["Ingress", "Egress"]))
         .with_filled("ingress", seq(ingress))
@@ -110,11 +112,11 @@ fn egress(plan: &Plan, workload: &Workload) -> Vec<Node> {
     }
     let remotes = plan.egress.iter().filter(|remote| &remote.from == own);
     let entries =
-        BTreeSet::from_iter(remotes.filter_map(|remote| edge::entry_point(plan, &remote.to)));
+        BTreeSet::from_iter(remotes.filter_map(|remote| traefik::entry_point(plan, &remote.to)));
     if !entries.is_empty() {
         // A node forwards the connection to a pod of the edge before the policy sees it, and there the port has another number.
         let ports = seq(entries.into_iter().map(|name| open(None, name)));
-        egress.push(map([("to", seq([edge::caller()])), ("ports", ports)]));
+        egress.push(map([("to", seq([caller()])), ("ports", ports)]));
     }
     let networks = plan.egress_networks.iter();
     let networks = networks.filter(|network| &network.from == own);
@@ -130,7 +132,7 @@ fn to_the_api(plan: &Plan) -> Option<Node> {
     let nodes = Nodes::of(plan)?;
     let servers = nodes.servers.iter();
     let servers = servers.map(|(_, ip)| map([("ipBlock", map([("cidr", format!("{ip}/32"))]))]));
-    let known = storage::chosen_class(plan).is_none().then(|| seq(servers));
+    let known = address::chosen_class(plan).is_none().then(|| seq(servers));
     Some(
         Node::empty_map()
             .with_some("to", known)
@@ -207,4 +209,9 @@ fn grouped<'p>(
         groups.entry(group).or_default().insert(port);
     }
     groups
+}
+
+/// The pods of the controller, as a network policy selects them. They connect to the groups behind the edge.
+pub(super) fn caller() -> Node {
+    pods_in(SPACE, "app.kubernetes.io/name", CONTROLLER)
 }

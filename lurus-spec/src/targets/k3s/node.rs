@@ -9,8 +9,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::literal::{HostName, Ip};
 use crate::plan::{Kind, Plan, Schedule, UTC};
-use crate::targets::k3s::bootstrap::{Nodes, Release, TOKEN};
+use crate::targets::k3s::address;
+use crate::targets::k3s::bootstrap::TOKEN;
 use crate::targets::k3s::recipe::recipes;
+use crate::targets::k3s::topology::{Nodes, Release};
 use crate::targets::k3s::{K3s, edge, storage};
 use crate::targets::{packet_filter, shell};
 
@@ -206,7 +208,7 @@ impl K3s {
     /// For each host with volumes, the line that creates their directories.
     pub fn directories(plan: &Plan) -> BTreeMap<&HostName, String> {
         let mut folders: BTreeMap<&HostName, Vec<String>> = BTreeMap::new();
-        let has_folders = storage::chosen_class(plan).is_none();
+        let has_folders = address::chosen_class(plan).is_none();
         for (_, member, volume) in storage::all(plan).filter(|_| has_folders) {
             let of_host = folders.entry(&member.host).or_default();
             of_host.push(storage::folder(plan, member, volume));

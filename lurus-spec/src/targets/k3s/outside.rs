@@ -4,9 +4,9 @@ use crate::component::{Check, Rule};
 use crate::literal::Ip;
 use crate::plan::{Plan, Workload};
 use crate::report::Report;
-use crate::targets::k3s::check::origin;
+use crate::targets::k3s::address;
+use crate::targets::k3s::findings::origin;
 use crate::targets::k3s::given_servers::{Server, given_servers};
-use crate::targets::k3s::storage;
 use crate::words::listed;
 
 pub(super) const CLIENT_ADDRESSES: Rule = Rule {
@@ -49,7 +49,7 @@ fn client_addresses(plan: &Plan, report: &mut Report) {
                 format!("Kubernetes does not know the public address of {host}"),
                 "set `node-external-ip` on each of its hosts",
             ),
-            None if needs_them && storage::chosen_class(plan).is_some() => (
+            None if needs_them && address::chosen_class(plan).is_some() => (
                 "`.open_to(…)` and `.behind(…)` need them".to_owned(),
                 "unless `rollout` installs K3S, apply `traefik-config.yaml` of `k3s/bootstrap`",
             ),

@@ -4,6 +4,7 @@ use serde_json::json;
 
 use crate::plan::Plan;
 use crate::targets::k3s::address::{host_namespace, namespace};
+use crate::targets::k3s::metadata::set;
 use crate::targets::k3s::{middleware, state};
 use crate::targets::migration::MIGRATION;
 use crate::template;
@@ -54,24 +55,4 @@ pub(super) fn mark(plan: &Plan, object: &mut Node) {
     if matches!(object.get("kind"), Some(Node::Str(kind)) if OF_DATA.contains(&kind.as_str())) {
         set(object, "annotations", &NEVER_PRUNED);
     }
-}
-
-/// Sets some of an object's `labels` or `annotations`.
-pub(super) fn set(object: &mut Node, section: &str, values: &[(&str, &str)]) {
-    let section = entry(entry(object, "metadata"), section);
-    for (key, value) in values {
-        *entry(section, key) = Node::str(*value);
-    }
-}
-
-fn entry<'n>(node: &'n mut Node, key: &str) -> &'n mut Node {
-    let Node::Map(entries) = node else {
-        unreachable!("objects and their metadata are maps")
-    };
-    let known = entries.iter().position(|(known, _)| known == key);
-    let at = known.unwrap_or_else(|| {
-        entries.push((key.to_owned().into(), Node::empty_map()));
-        entries.len() - 1
-    });
-    &mut entries[at].1
 }

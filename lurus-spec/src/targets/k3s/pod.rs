@@ -6,26 +6,20 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::file_tree::{TextImpact, digest};
-use crate::literal::{Duration, EnvName, Name, Size};
-use crate::plan::{ConfigDir, Container, Kind, Member, MemberPort, Text, Workload};
-use crate::targets::encryption::{CLIENT_AUTH, client_auth};
-use crate::targets::k3s::address::pod;
-use crate::targets::k3s::config::{Directory, directory};
-use crate::targets::k3s::controller::{PART, Part};
-use crate::targets::k3s::deployment::is_deployment;
+use crate::literal::{Duration, EnvName};
+use crate::plan::{ConfigDir, Container, Kind, Member, Text, Workload};
+use crate::targets::client_auth::{CLIENT_AUTH, client_auth};
+use crate::targets::k3s::address::{is_deployment, pod};
+use crate::targets::k3s::directory::{Directory, directory};
 use crate::targets::k3s::election;
+use crate::targets::k3s::fields::{
+    HOST_LABEL, LEAST, MEMBER, SECRETS, ZONE_LABEL, identity, on_hosts, resources, restricted,
+    sockets, whole_seconds,
+};
 use crate::targets::k3s::fill::{Filler, OWN_NAME, Reference, Templated};
-use crate::targets::k3s::group::{labels, selector};
-use crate::targets::numbers::sized;
+use crate::targets::k3s::metadata::{labels, selector};
+use crate::targets::k3s::part::{PART, Part};
 use crate::yaml::{Node, map, seq};
-
-/// The Secret with the values of all secrets.
-pub(super) const SECRETS: &str = "variables";
-
-/// The name of the Secret with a certificate that the operator provides.
-pub(super) fn certificate(name: &Name) -> String {
-    format!("certificate-{name}")
-}
 
 /// The template of the pods of a workload, with the values that are computed once for it.
 pub(super) struct Template<'a> {
@@ -125,7 +119,7 @@ impl<'a> Template<'a> {
         let names = || map([("options", seq([valued("ndots", "2")]))]);
         let everything = || seq([map([("operator", "Exists")])]);
         let account = match self.is_migration {
-            true => super::migration::name(workload),
+            true => super::address::of_migration(workload),
             false => workload.name.to_string(),
         };
         let first = [self.fill_secrets(), self.migration_gate(), self.entrance()];
@@ -358,75 +352,8 @@ impl<'a> Template<'a> {
     }
 }
 
-/// The share of a processor that a member has when its host is busy. Kubernetes places no pod on a host whose processors are
-/// promised already, so the numbers are small: what counts is their proportion.
-pub(super) const LEAST: &str = "10m";
 /// The same for a member with data. Without it, a database would have no more than an exporter.
 const LEAST_OF_STORES: &str = "100m";
-
-/// What a container gets: all of its memory, and at least this share of a processor.
-pub(super) fn resources(memory: Size, processor: &str) -> Node {
-    let memory = bytes(memory);
-    let requests = map([("cpu", processor), ("memory", memory.as_str())]);
-    map([
-        ("requests", requests),
-        ("limits", map([("memory", memory)])),
-    ])
-}
-
-/// The rights of a container, as the namespace demands them.
-pub(super) fn restricted(read_only: bool, added: impl IntoIterator<Item = &'static str>) -> Node {
-    map([
-        ("allowPrivilegeEscalation", Node::Bool(false)),
-        ("readOnlyRootFilesystem", Node::Bool(read_only)),
-        (
-            "capabilities",
-            map([("drop", seq(["ALL"]))]).with_filled("add", seq(added)),
-        ),
-    ])
-}
-
-/// The label of the pod of a member that no StatefulSet names.
-pub(super) const MEMBER: &str = "member";
-/// The field of a pod that names its host.
-pub(super) const HOST_FIELD: &str = "spec.nodeName";
-/// The label that names the host of a node.
-pub(super) const HOST_LABEL: &str = "kubernetes.io/hostname";
-/// The label that names the zone of a node.
-pub(super) const ZONE_LABEL: &str = "topology.kubernetes.io/zone";
-
-/// The name of the UDP port that belongs to a TCP port.
-pub(super) fn datagrams(port: &str) -> String {
-    format!("{port}-udp")
-}
-
-/// The ports of each pod of a workload, with their names and with the protocol where it is not TCP.
-pub(super) fn sockets(
-    workload: &Workload,
-) -> impl Iterator<Item = (&MemberPort, String, Option<&'static str>)> {
-    let first = workload.members.first().into_iter();
-    first.flat_map(|member| &member.ports).flat_map(|port| {
-        let udp = port.datagrams.then(|| datagrams(&port.name));
-        let udp = udp.map(|name| (port, name, Some("UDP")));
-        [(port, port.name.to_string(), None)].into_iter().chain(udp)
-    })
-}
-
-/// The user and the group that a workload runs as, if their numbers are known.
-pub(super) fn identity(workload: &Workload) -> Option<(u32, u32)> {
-    let written = workload.user.as_ref().and_then(|user| {
-        let (user, group) = user.split_once(':').unwrap_or((user, user));
-        Some((user.parse().ok()?, group.parse().ok()?))
-    });
-    written.or(workload.unprivileged)
-}
-
-/// A node selector of these hosts.
-pub(super) fn on_hosts<'h>(hosts: impl IntoIterator<Item = &'h str>) -> Node {
-    let hosts = map([("key", HOST_LABEL), ("operator", "In")]).with("values", seq(hosts));
-    let hosts = map([("matchExpressions", seq([hosts]))]);
-    map([("nodeSelectorTerms", seq([hosts]))])
-}
 
 fn from_secret(name: &str, key: &str) -> Node {
     let reference = map([("name", SECRETS), ("key", key)]);
@@ -436,20 +363,6 @@ fn from_secret(name: &str, key: &str) -> Node {
 /// A setting with a text as its value.
 fn valued(name: &str, value: &str) -> Node {
     map([("name", name), ("value", value)])
-}
-
-pub(super) fn int(number: u64) -> Node {
-    Node::Int(i64::try_from(number).unwrap_or(i64::MAX))
-}
-
-/// Seconds, rounded up.
-pub(super) fn whole_seconds(duration: Duration) -> Node {
-    int(duration.as_millis().div_ceil(1000))
-}
-
-/// A size as Kubernetes reads it.
-pub(super) fn bytes(size: Size) -> String {
-    sized(size, ["Gi", "Mi", "Ki", ""])
 }
 
 fn short_digest(text: &str) -> String {

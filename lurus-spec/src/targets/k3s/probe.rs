@@ -4,7 +4,8 @@
 
 use crate::literal::Duration;
 use crate::plan::{Ask, Health, Kind, Probe};
-use crate::targets::k3s::pod::{Template, int, whole_seconds};
+use crate::targets::k3s::fields::{int, whole_seconds};
+use crate::targets::k3s::pod::Template;
 use crate::targets::k3s::tls::is_tls;
 use crate::yaml::{Node, map, seq};
 

@@ -5,13 +5,13 @@ use std::collections::BTreeSet;
 use crate::file_tree::{File, FileTree, Impact, header};
 use crate::literal::Name;
 use crate::plan::{Cost, Edge, Plan, Symbol, Workload};
-use crate::targets::k3s::address::{host_namespace, namespace};
-use crate::targets::k3s::bootstrap::{self, Release};
-use crate::targets::k3s::deployment::is_deployment;
+use crate::targets::k3s::address::{self, host_namespace, is_deployment, namespace};
+use crate::targets::k3s::bootstrap;
 use crate::targets::k3s::fill::{Filler, of_files, of_template};
-use crate::targets::k3s::group::head;
+use crate::targets::k3s::metadata::head;
 use crate::targets::k3s::pod::Template;
 use crate::targets::k3s::recipe::recipes;
+use crate::targets::k3s::topology::Release;
 use crate::targets::k3s::{
     acme, edge, flux, group, middleware, migration, network, node, ownership, script, storage,
 };
@@ -52,7 +52,7 @@ pub(super) fn render(plan: &Plan) -> FileTree {
     for (workload, own) in plan.migrations() {
         let (job, objects) = migration::objects(&filler, workload, own);
         let impact = Impact {
-            workloads: [migration::name(workload)].into(),
+            workloads: [address::of_migration(workload)].into(),
             ..recreates([workload])
         };
         manifest(

@@ -2,7 +2,8 @@
 
 use crate::plan::Plan;
 use crate::report::Report;
-use crate::targets::k3s::check::{CANNOT_GIVE, omit, origin};
+use crate::targets::k3s::check::CANNOT_GIVE;
+use crate::targets::k3s::findings::{omit, origin};
 use crate::words::listed;
 
 const STANDARD: &str = "the pod security standard `restricted` forbids it";

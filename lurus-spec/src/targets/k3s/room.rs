@@ -9,9 +9,8 @@ use crate::model::Host;
 use crate::plan::{Plan, Platform as _, Workload};
 use crate::report::Report;
 use crate::targets::k3s::K3s;
-use crate::targets::k3s::bootstrap::{API_PORT, Nodes};
-use crate::targets::k3s::firewall::{KUBELET, STORE};
-use crate::targets::k3s::pod::bytes;
+use crate::targets::k3s::fields::bytes;
+use crate::targets::k3s::topology::{API_PORT, KUBELET, Nodes, STORE};
 
 pub(super) const PORTS: Rule = Rule {
     code: "L0940",

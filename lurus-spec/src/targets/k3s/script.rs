@@ -5,8 +5,7 @@
 use serde::Serialize;
 
 use crate::plan::Plan;
-use crate::targets::k3s::address::namespace;
-use crate::targets::k3s::deployment::is_deployment;
+use crate::targets::k3s::address::{self, is_deployment, namespace};
 use crate::targets::k3s::fill::OWN_NAME;
 use crate::targets::k3s::storage;
 use crate::targets::shell;
@@ -48,7 +47,7 @@ pub(super) fn scripts(plan: &Plan) -> Vec<(&'static str, String)> {
         taint: OUT_OF_SERVICE,
         mark: identity.mark("stopped"),
         variable: format!("{}{OWN_NAME}", identity.reserved()),
-        eraser: storage::chosen_class(plan)
+        eraser: address::chosen_class(plan)
             .map_or_else(String::new, |_| super::entrance::shell(plan).to_string()),
     };
     let mut templates = vec![(PATH, TEMPLATE)];

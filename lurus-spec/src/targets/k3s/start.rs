@@ -9,9 +9,9 @@ use crate::literal::Name;
 use crate::plan::{Kind, Plan, ProcedureKind};
 use crate::targets::holders;
 use crate::targets::k3s::address::{host_namespace, namespace};
-use crate::targets::k3s::bootstrap::Nodes;
-use crate::targets::k3s::pod::{SECRETS, certificate};
+use crate::targets::k3s::fields::{SECRETS, certificate};
 use crate::targets::k3s::tls::{creation, secret};
+use crate::targets::k3s::topology::Nodes;
 use crate::targets::k3s::{K3s, Node, acme, edge};
 use crate::targets::{BookStep, shell};
 
@@ -287,8 +287,7 @@ fn provided(plan: &Plan) -> BTreeSet<&Name> {
 
 fn secrets(plan: &Plan, folder: &str) -> String {
     let first = format!("kubectl apply -f {folder}/namespace.yaml");
-    let secrets =
-        super::state::secret_manifests(plan, &format!("generated/{}", plan.folder)).into_iter();
+    let secrets = secret_manifests(plan, &format!("generated/{}", plan.folder)).into_iter();
     let secrets = secrets.map(|(_, create)| format!("{create} | kubectl apply -f -"));
     let lines: Vec<String> = std::iter::once(first).chain(secrets).collect();
     lines.join("\n")
@@ -319,5 +318,14 @@ pub(super) fn creations(plan: &Plan, folder: &str) -> Vec<(String, String)> {
     let (mut holders, mut seen) = (holders(&K3s, plan), BTreeSet::new());
     holders.retain(|own| seen.insert((own.workload.is_of_hosts(), secret(own.workload))));
     all.extend(holders.iter().map(|holder| creation(plan, holder, folder)));
+    all
+}
+
+/// For each Secret that cert-manager does not write: a file with its values, and the command that prints it as YAML.
+pub fn secret_manifests(plan: &Plan, folder: &str) -> Vec<(String, String)> {
+    let mut all = creations(plan, folder);
+    for name in acme::certificates(plan) {
+        all.retain(|(file, _)| *file != format!("{folder}/provided/{name}/tls.key"));
+    }
     all
 }

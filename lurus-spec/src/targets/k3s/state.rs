@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use crate::plan::{Kind, Member, Plan, Workload};
 use crate::targets::k3s::address::{host_namespace, namespace, pod};
-use crate::targets::k3s::pod::{MEMBER, SECRETS, certificate};
+use crate::targets::k3s::fields::{MEMBER, SECRETS, certificate};
 use crate::targets::k3s::start::creations;
 use crate::targets::k3s::{K3s, acme, middleware};
 use crate::targets::shell;
@@ -48,15 +48,6 @@ pub struct Given {
 pub fn kubectl_diff(manifests: &[String]) -> String {
     let quoted = manifests.iter().map(|path| shell::line([path.as_str()]));
     format!("{DIFF} {} {ANSWERED}", Vec::from_iter(quoted).join(" -f "))
-}
-
-/// For each Secret that cert-manager does not write: a file with its values, and the command that prints it as YAML.
-pub fn secret_manifests(plan: &Plan, folder: &str) -> Vec<(String, String)> {
-    let mut all = creations(plan, folder);
-    for name in acme::certificates(plan) {
-        all.retain(|(file, _)| *file != format!("{folder}/provided/{name}/tls.key"));
-    }
-    all
 }
 
 /// The Secrets that cert-manager has to write, and the command that gives it the Issuers.

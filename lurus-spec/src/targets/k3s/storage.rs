@@ -9,9 +9,9 @@
 
 use crate::literal::{Name, Size};
 use crate::plan::{Kind, Member, Plan, Volume, Workload};
-use crate::targets::k3s::address::{namespace, pod};
-use crate::targets::k3s::group::head;
-use crate::targets::k3s::pod::{bytes, on_hosts};
+use crate::targets::k3s::address::{chosen_class, namespace, pod};
+use crate::targets::k3s::fields::{bytes, on_hosts};
+use crate::targets::k3s::metadata::head;
 use crate::yaml::{Node, map, seq};
 
 /// The annotation that tells a provisioner for which node to create a volume.
@@ -22,10 +22,6 @@ const LOCAL_PATH: &str = "local-path";
 
 /// The size of a claim whose size cannot change, and has no effect.
 const NOMINAL: Size = Size::gib(1);
-
-pub(super) fn chosen_class(plan: &Plan) -> Option<&Name> {
-    plan.storage_class.as_ref()
-}
 
 fn class(plan: &Plan) -> String {
     chosen_class(plan).map_or_else(|| namespace(plan.identity()), Name::to_string)

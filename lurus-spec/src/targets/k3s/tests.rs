@@ -2,11 +2,11 @@ use std::collections::BTreeSet;
 
 use super::K3s;
 use super::address::fixed;
-use super::bootstrap::{Nodes, Release};
 use super::fill::{Filler, Reference};
 use super::recipe::recipes;
 use super::room::kept_back;
 use super::script::{Script, TEMPLATE};
+use super::topology::{Nodes, Release};
 use crate::component::Cluster;
 use crate::file_tree::TreePath;
 use crate::fixture::{NODES, SIX, Web, cluster, cluster_of_six, file, in_pods, plan, with_images};

@@ -5,8 +5,8 @@
 use crate::component::{Check, Rule};
 use crate::plan::Plan;
 use crate::report::Report;
-use crate::targets::k3s::check::origin;
-use crate::targets::k3s::pod::identity;
+use crate::targets::k3s::fields::identity;
+use crate::targets::k3s::findings::origin;
 
 pub(super) const KNOWN: Rule = Rule {
     code: "L0909",

@@ -5,6 +5,7 @@
 
 mod address;
 mod check;
+mod engine;
 pub mod machine;
 mod migration;
 mod render;
@@ -15,6 +16,7 @@ mod state;
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
+use self::engine::Engine;
 use crate::component::Rule;
 use crate::file_tree::FileTree;
 use crate::literal::{Cidr, Name, Port};
@@ -24,8 +26,6 @@ use crate::targets::compose::{self, command};
 use crate::targets::migration::by_hand;
 use crate::targets::{Access, BookStep, Kept, Names, SecretCopies, Target, each};
 use crate::words::Words;
-
-use render::Engine;
 
 /// The name of the file that includes every stack; no stack may have it.
 const WHOLE: &str = "distributed";
@@ -73,7 +73,7 @@ impl Platform for Local {
 
 impl Target for Local {
     fn start_file(&self, _plan: &Plan) -> Option<String> {
-        Some(render::file_name(WHOLE))
+        Some(engine::file_name(WHOLE))
     }
 
     fn summary(&self) -> Words {
@@ -203,6 +203,6 @@ fn path(plan: &Plan, stack: &str) -> String {
     format!(
         "generated/{}/local/{}",
         plan.folder,
-        render::file_name(stack)
+        engine::file_name(stack)
     )
 }

@@ -2,7 +2,7 @@
 
 use anyhow::{Context as _, Result, ensure};
 
-use crate::operation::Intent;
+use crate::intent::Intent;
 use crate::output::{confirmed, named_by_diff};
 use crate::requests::now;
 use crate::site::{ROLLOUT, STATUS, Site};

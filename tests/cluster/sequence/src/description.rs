@@ -2,9 +2,12 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::light::VIRTUAL_IP;
 use crate::machines::Host;
-use crate::one_server::BUCKET;
+
+/// On the laptops' address.
+pub(crate) const BUCKET: &str = "http://10.0.0.1:8333";
+
+pub(crate) const VIRTUAL_IP: &str = "10.0.0.100";
 
 const PINS: &str = include_str!("../../../../xtask/lurus/template/spec/images.toml");
 /// A team keeps its pins through upgrades.

@@ -2,24 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use anyhow::{Context as _, Result, bail};
+use anyhow::{Context as _, Result};
 
 use crate::machines::{Facts, Host};
-use crate::site::{Site, eventually};
+use crate::site::{Site, eventually, holder};
 use crate::step::{Operation, Step};
-
-pub(crate) const VIRTUAL_IP: &str = "10.0.0.100";
-
-/// The host that has the virtual IP.
-pub(crate) fn holder(site: &Site) -> Result<Host> {
-    for &host in &site.machines.running {
-        let question = ["ip", "-oneline", "address", "show", "to", VIRTUAL_IP];
-        if !site.machines.ask(host, &question)?.is_empty() {
-            return Ok(host);
-        }
-    }
-    bail!("no host has the virtual IP")
-}
 
 /// Each acknowledged write is a key, a message in the stream, and a delivery to the durable consumer.
 pub(crate) fn missing_writes(site: &Site) -> Result<Vec<String>> {

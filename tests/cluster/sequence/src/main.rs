@@ -3,12 +3,12 @@
 mod clients;
 mod debian;
 mod description;
+mod intent;
 mod light;
 mod machines;
 mod one_server;
 mod operation;
 mod output;
-mod rebuild;
 mod requests;
 mod seed;
 mod site;

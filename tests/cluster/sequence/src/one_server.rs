@@ -3,21 +3,13 @@
 use anyhow::{Result, ensure};
 
 use crate::description::KEY;
-use crate::machines::output;
-use crate::operation::Intent;
+use crate::intent::Intent;
 use crate::requests::Request;
 use crate::site::{ROLLOUT, Site};
 
-/// On the laptops' address.
-pub(crate) const BUCKET: &str = "http://10.0.0.1:8333";
 const RESTORE: &str = "cargo xtask restore shop --site --confirm shop";
 const TAKE_OVER: &str =
     "cargo xtask exec shop backups-offsite-1 -- python3 /etc/backups/offsite.py take-over";
-
-pub(crate) fn create_bucket(site: &Site) -> Result<()> {
-    let words = ["laptop", "admin", "tests/cluster/sequence/bucket.sh"];
-    output(site.machines.command(&words).arg(site.folder())).map(drop)
-}
 
 fn megabytes(site: &Site) -> Result<u64> {
     Ok(site

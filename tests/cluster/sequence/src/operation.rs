@@ -1,6 +1,5 @@
 //! What the operator prepares and types for each operation.
 
-use std::collections::BTreeSet;
 use std::process::Command;
 
 use anyhow::{Context as _, Result, ensure};
@@ -8,33 +7,13 @@ use fs_err as fs;
 
 use crate::debian;
 use crate::description::STAGING_ADDRESS;
+use crate::intent::Intent;
 use crate::machines::{Host, output};
 use crate::one_server;
-use crate::output::{confirmed, named_by_diff};
+use crate::output::named_by_diff;
 use crate::requests::now;
 use crate::site::{ROLLOUT, Site};
 use crate::step::{Operation, Scope};
-
-#[derive(Default)]
-pub(crate) struct Intent {
-    /// `None` if there is nothing to type.
-    pub(crate) line: Option<String>,
-    /// What `diff` has named, if the files change.
-    pub(crate) named: Option<BTreeSet<String>>,
-    /// The hosts that reboot or are replaced.
-    pub(crate) hosts: Vec<Host>,
-    /// The time to which a restore returns.
-    pub(crate) target: Option<f64>,
-}
-
-impl Intent {
-    fn typing(words: &str) -> Self {
-        Self {
-            line: Some(confirmed(&format!("cargo xtask {words}"))),
-            ..Self::default()
-        }
-    }
-}
 
 pub(crate) fn prepare(site: &mut Site, operation: &Operation) -> Result<Intent> {
     let mut next = site.description.clone();

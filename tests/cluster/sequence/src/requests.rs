@@ -10,8 +10,7 @@ use anyhow::{Result, ensure};
 use fs_err as fs;
 use serde::{Deserialize, Serialize};
 
-use crate::description::Description;
-use crate::light::VIRTUAL_IP;
+use crate::description::{Description, VIRTUAL_IP};
 use crate::machines::Machines;
 
 /// A disturbance explains nothing once all has gone well for so long.

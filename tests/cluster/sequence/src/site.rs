@@ -10,10 +10,8 @@ use anyhow::{Context as _, Result, bail, ensure};
 use fs_err as fs;
 use serde::{Deserialize, Serialize};
 
-use crate::description::{Description, STAGING_ADDRESS, TAGS};
-use crate::light;
+use crate::description::{Description, STAGING_ADDRESS, TAGS, VIRTUAL_IP};
 use crate::machines::{Facts, Host, Machines, output};
-use crate::one_server;
 use crate::output::Outcome;
 use crate::requests::now;
 use crate::step::{Operation, Step};
@@ -91,7 +89,7 @@ impl Site {
         output(prepare.arg(site.folder()).args(tags))?;
         site.machines.install(&hosts)?;
         if has_uploads {
-            one_server::create_bucket(&site)?;
+            create_bucket(&site)?;
         }
         site.must("cargo xtask secrets shop --on hosts")?;
         if !has_uploads {
@@ -263,7 +261,7 @@ impl Site {
     /// The host that steps call `primary`.
     pub(crate) fn primary_host(&self) -> Result<Host> {
         match self.description.is_light {
-            true => light::holder(self),
+            true => holder(self),
             false => Ok(self.primary()?.1),
         }
     }
@@ -303,4 +301,20 @@ pub(crate) fn eventually<T>(seconds: f64, mut attempt: impl FnMut() -> Result<T>
             result => return result,
         }
     }
+}
+
+/// The host that has the virtual IP.
+pub(crate) fn holder(site: &Site) -> Result<Host> {
+    for &host in &site.machines.running {
+        let question = ["ip", "-oneline", "address", "show", "to", VIRTUAL_IP];
+        if !site.machines.ask(host, &question)?.is_empty() {
+            return Ok(host);
+        }
+    }
+    bail!("no host has the virtual IP")
+}
+
+pub(crate) fn create_bucket(site: &Site) -> Result<()> {
+    let words = ["laptop", "admin", "tests/cluster/sequence/bucket.sh"];
+    output(site.machines.command(&words).arg(site.folder())).map(drop)
 }

@@ -10,10 +10,10 @@ use std::time::{Duration, Instant};
 use anyhow::{Result, anyhow, ensure};
 use futures_util::future::join_all;
 
+use super::Drill;
 use super::round::Round;
-use super::{Drill, INTERVAL};
 use crate::compose::Inside as _;
-use crate::patience;
+use crate::patience::{self, INTERVAL};
 use crate::service::{Alarm, Cause};
 use crate::watch::{AlertState, Watch};
 

@@ -10,10 +10,10 @@ use anyhow::{Result, anyhow, ensure};
 use futures_util::future::try_join_all;
 use lurus_spec::targets::compose::ComposeService;
 
+use super::Drill;
 use super::round::{Loss, Round};
-use super::{Drill, INTERVAL};
 use crate::lane::{self, Lane};
-use crate::patience;
+use crate::patience::{self, INTERVAL};
 use crate::score::show;
 use crate::service::{Service, Victim};
 

@@ -6,83 +6,20 @@
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
-use std::process::{ExitCode, Stdio};
+use std::process::ExitCode;
 use std::time::Duration;
 
-use anyhow::{Context as _, Result, anyhow, bail};
-use serde::de::DeserializeOwned;
-use serde::{Deserialize, Serialize};
+use anyhow::{Context as _, Result, bail};
 use serde_json::{Value, json};
-use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader, Lines};
-use tokio::process::{Child, ChildStdin, ChildStdout};
+use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 
-use super::program::Program;
 use super::webhook::{self, Inbox};
 use crate::compose::Inside;
 use crate::contract::{AddressedMember, Clients};
-use crate::drill::read;
 use crate::env_file::EnvFile;
-use crate::ledger::Answer;
+use crate::files::read;
+use crate::remote::{Ask, Door, Listed, Reply, ask};
 use crate::service::{self, Hazard, Service, Writer};
-
-/// A request to an agent. `place` is the index of a service in the list of services.
-#[derive(Debug, Serialize, Deserialize)]
-pub enum Ask {
-    /// List its lanes, as [`Listed`].
-    Lanes,
-    /// Write number `id` on a lane once. Returns an [`Answer`].
-    Write { place: usize, key: String, id: u64 },
-    /// Use a service once. Returns titles, each with its error if it failed.
-    Exercise(usize),
-    /// Check whether every member of a service that is queried over the network has joined.
-    Whole(usize),
-    /// Return the member of such a service whose loss has the largest effect.
-    Leader(usize),
-    /// Return the addresses of the roles that an operator moves back after a failure.
-    Roles(usize),
-    /// Move the roles back to these addresses.
-    GiveBack {
-        place: usize,
-        roles: Vec<SocketAddr>,
-    },
-    /// Return the numbers that a lane of this host finds, of 1 to `last` that were attempted.
-    ReadBack {
-        place: usize,
-        key: String,
-        last: u64,
-    },
-    /// Try to connect to each address. Returns [`Door`]s in the same order.
-    Knock(Vec<SocketAddr>),
-    /// Listen for notifications from now on, and return those since the last request.
-    Notifications,
-}
-
-/// The requested value, or the reason why it could not be produced.
-#[derive(Debug, Serialize, Deserialize)]
-enum Reply {
-    Value(Value),
-    Failed(String),
-}
-
-/// A lane in the list of an agent.
-#[derive(Debug, Serialize, Deserialize)]
-pub struct Listed {
-    pub place: usize,
-    pub key: String,
-    pub title: String,
-    pub pace: Duration,
-}
-
-/// The result of a connection attempt.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum Door {
-    /// The connection was accepted.
-    Open,
-    /// The host refused the connection: no program listens on the port, and the packet filter lets the packet through.
-    Refused,
-    /// No answer.
-    Silent,
-}
 
 // The options of an agent. They have no help texts, because only the test calls agents.
 #[derive(clap::Parser)]
@@ -112,9 +49,6 @@ const WRITE: Duration = Duration::from_secs(4);
 
 /// The time limit for a connection attempt. A lost first packet is sent again after a second.
 const KNOCK: Duration = Duration::from_millis(2500);
-
-/// The time limit for answers other than writes. Such an answer may include everything that a lane wrote.
-const REPLY: Duration = Duration::from_secs(60);
 
 /// The factor by which writes are slower than on one engine: each goes through the pipe of its own agent, and every host has
 /// agents.
@@ -268,108 +202,5 @@ async fn knock(address: SocketAddr) -> Door {
         Ok(Ok(_)) => Door::Open,
         Ok(Err(error)) if error.kind() == std::io::ErrorKind::ConnectionRefused => Door::Refused,
         Ok(Err(_)) | Err(_) => Door::Silent,
-    }
-}
-
-/// The information for starting an agent.
-#[derive(Clone, Debug)]
-pub struct Post {
-    pub program: Program,
-    /// The host that it runs on.
-    pub host: String,
-    /// The command line on that host.
-    pub words: Vec<String>,
-}
-
-/// A running agent, seen from the driver. It ends when its input is closed.
-pub struct Agent {
-    _child: Child,
-    asks: ChildStdin,
-    replies: Lines<BufReader<ChildStdout>>,
-    /// Whether a request was given up before its reply came.
-    is_late: bool,
-}
-
-impl Agent {
-    pub fn start(post: &Post) -> Result<Self> {
-        let words: Vec<&str> = post.words.iter().map(String::as_str).collect();
-        let mut command = post.program.command(&post.host, &words);
-        command
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .stderr(Stdio::null())
-            .kill_on_drop(true);
-        let mut child = command
-            .spawn()
-            .with_context(|| format!("cannot start an agent on {}", post.host))?;
-        let asks = child.stdin.take().context("the agent has no input")?;
-        let replies = child.stdout.take().context("the agent has no output")?;
-        Ok(Self {
-            _child: child,
-            asks,
-            replies: BufReader::new(replies).lines(),
-            is_late: false,
-        })
-    }
-
-    /// Sends one request. The outer error means that the agent can no longer be used. The inner one is its answer.
-    pub async fn ask<T: DeserializeOwned>(&mut self, ask: &Ask) -> Result<Result<T>> {
-        if self.is_late {
-            self.replies.next_line().await?;
-        }
-        self.is_late = true;
-        let mut line = serde_json::to_string(ask)?;
-        line.push('\n');
-        self.asks.write_all(line.as_bytes()).await?;
-        self.asks.flush().await?;
-        let Ok(reply) = tokio::time::timeout(REPLY, self.replies.next_line()).await else {
-            bail!("the agent did not answer within {} s", REPLY.as_secs());
-        };
-        let reply = reply?.context("the agent has ended")?;
-        self.is_late = false;
-        Ok(match serde_json::from_str(&reply)? {
-            Reply::Value(value) => serde_json::from_value(value).map_err(Into::into),
-            Reply::Failed(why) => Err(anyhow!(why)),
-        })
-    }
-}
-
-/// Starts an agent for one request.
-pub(crate) async fn ask<T: DeserializeOwned>(post: &Post, ask: &Ask) -> Result<T> {
-    let mut agent = Agent::start(post)?;
-    agent
-        .ask(ask)
-        .await
-        .and_then(|answer| answer)
-        .with_context(|| format!("on {}", post.host))
-}
-
-/// A lane on another host.
-pub struct Remote {
-    pub post: Post,
-    pub listed: Listed,
-    pub agent: Option<Agent>,
-}
-
-/// The pause between two attempts to start an agent on a host that is down.
-const GONE: Duration = Duration::from_secs(1);
-
-impl Remote {
-    pub async fn write(&mut self, id: u64) -> Result<Answer> {
-        let (place, key) = (self.listed.place, self.listed.key.clone());
-        let ask = Ask::Write { place, key, id };
-        // It outlives a write that times out: on a busy machine, a new one would time out while it starts.
-        let agent = match &mut self.agent {
-            Some(agent) => agent,
-            none => none.insert(Agent::start(&self.post)?),
-        };
-        match agent.ask(&ask).await {
-            Ok(answer) => answer,
-            Err(error) => {
-                self.agent = None;
-                tokio::time::sleep(GONE).await;
-                Err(error)
-            }
-        }
     }
 }

@@ -8,8 +8,8 @@ use std::net::SocketAddr;
 use anyhow::{Result, anyhow};
 
 use super::Field;
-use super::agent::{self, Ask, Door};
 use super::site::Way;
+use crate::remote::{self, Ask, Door};
 
 /// The port of SSH, which every host must keep open.
 const SSH: u16 = 22;
@@ -56,7 +56,7 @@ impl Field {
                 continue;
             }
             let addresses = at.iter().map(|(_, address)| *address).collect();
-            let found: Vec<Door> = agent::ask(&post, &Ask::Knock(addresses)).await?;
+            let found: Vec<Door> = remote::ask(&post, &Ask::Knock(addresses)).await?;
             let wrong = at.iter().zip(&found);
             let wrong = wrong.filter(|(_, door)| !expected.contains(door));
             let wrong: Vec<&str> = wrong.map(|((name, _), _)| name.as_str()).collect();

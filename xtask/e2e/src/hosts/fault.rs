@@ -8,11 +8,11 @@ use std::time::{Duration, Instant};
 use anyhow::Result;
 
 use super::Field;
-use super::agent::{self, Ask};
-use crate::drill::INTERVAL;
+use crate::lane;
+use crate::patience::{self, INTERVAL};
+use crate::remote::{self, Ask};
 use crate::score::show;
 use crate::service::Service;
-use crate::{lane, patience};
 
 /// The faults of a host.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -123,7 +123,7 @@ impl Field {
         for place in 0..self.services.len() {
             let roles = self.roles[place].clone();
             if !roles.is_empty() {
-                let given: Result<()> = agent::ask(&post, &Ask::GiveBack { place, roles }).await;
+                let given: Result<()> = remote::ask(&post, &Ask::GiveBack { place, roles }).await;
                 let component = self.services[place].component();
                 let title = format!("{component}: roles are moved back ({step})");
                 self.score.check(component, &title, given);

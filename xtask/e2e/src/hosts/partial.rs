@@ -6,12 +6,11 @@ use anyhow::{Result, anyhow};
 use clap::ValueEnum as _;
 
 use super::Field;
-use super::agent::{Agent, Ask};
 use super::fault::Fault;
 use super::injection::{Failure, Injection};
-use crate::drill::INTERVAL;
 use crate::lane::{self, Lane};
-use crate::patience;
+use crate::patience::{self, INTERVAL};
+use crate::remote::{Agent, Ask};
 use crate::score::show;
 use crate::service::Service;
 use crate::service::postgres::RECONNECTING;

@@ -12,8 +12,8 @@ use lurus_spec::targets::hosts::Hosts;
 use super::change::{Change, Described};
 use super::{COMPOSE, Field};
 use crate::book::{RunbookStep, steps};
-use crate::drill::INTERVAL;
-use crate::{lane, patience};
+use crate::lane;
+use crate::patience::{self, INTERVAL};
 
 impl Field {
     /// Brings the hosts to a description, but for what this test does not start or cannot see.

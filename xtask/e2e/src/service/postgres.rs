@@ -23,9 +23,8 @@ use self::way::{named, toward};
 use super::{Alarm, Cause, CheckResult, Hazard, Offer, Victim};
 use crate::compose::{Inside, Project};
 use crate::contract::{self, AddressedMember, Clients, LocalAddress};
-use crate::drill::INTERVAL;
 use crate::ledger::Answer;
-use crate::patience;
+use crate::patience::{self, INTERVAL};
 use crate::tls::{Following, Trust, Way};
 
 pub struct Postgres {

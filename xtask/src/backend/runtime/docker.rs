@@ -5,8 +5,10 @@ use lurus_spec::targets::Target;
 use lurus_spec::targets::compose::{Container, ServiceKind};
 use lurus_spec::targets::hosts::{Hosts, quoted};
 
+use super::FIRST_UPTIME;
+use super::UPTIME;
+use super::is_unchecked;
 use super::start_limit;
-use crate::backend::crashes::{FIRST_UPTIME, UPTIME, is_unchecked};
 use crate::step::{Reason, Restart};
 
 /// A member may be ready as either kind: a task may still run, because it waits for members that start later.

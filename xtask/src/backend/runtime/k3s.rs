@@ -4,7 +4,7 @@ use lurus_spec::plan::{Act, Kind, Plan};
 use lurus_spec::targets::Target;
 use lurus_spec::targets::hosts::quoted;
 use lurus_spec::targets::k3s::K3s;
-use lurus_spec::targets::k3s::deployment::is_deployment;
+use lurus_spec::targets::k3s::is_deployment;
 
 use super::Runtime;
 use crate::step::{Reason, Restart};

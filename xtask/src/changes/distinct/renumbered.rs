@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use super::changed::{Source, group};
 use super::hunk::Hunk;
-use super::source::{Source, group};
 
 pub(super) fn hide_numbers(sources: &mut Vec<Source<'_>>) {
     let members = |action: &str| {

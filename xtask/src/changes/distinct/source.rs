@@ -7,27 +7,17 @@ use lurus_spec::plan::Plan;
 use lurus_spec::targets::compose::is_compose_file;
 
 use super::Class;
+use super::changed::{Source, group};
 use super::hunk::{self, Hunk};
 use super::recipient::Recipient;
 use super::renumbered::hide_numbers;
 use crate::changes::Report;
 use crate::changes::cause::{Components, components};
-use crate::changes::effect::DIGEST;
+use crate::changes::effect::{DIGEST, is_rule_test};
 use crate::repo::sync::{Comparison, FileDiff};
 
 /// The targets, from the one that is most likely production.
 const TARGETS: [&str; 3] = ["hosts", "k3s", "local"];
-
-/// A changed file, or one service of a compose file.
-pub(super) struct Source<'a> {
-    pub(super) class: Class,
-    pub(super) file: String,
-    pub(super) action: &'static str,
-    pub(super) path: &'a str,
-    pub(super) recipient: Recipient<'a>,
-    /// A single empty one if the lines are left out.
-    pub(super) hunks: Vec<Hunk>,
-}
 
 /// The sources of the first target that changes, and those of components that only later targets run.
 pub(super) fn sources<'a>(
@@ -110,11 +100,6 @@ fn copies<'a>(compiled: &Compiled, comparison: &'a Comparison, folder: &str) -> 
         file.is_some_and(|file| old.contains(&file) && new.contains(&file))
     });
     diffs.iter().map(|diff| diff.path.as_str()).collect()
-}
-
-/// What the names of a group's members begin with.
-pub(super) fn group(member: &str) -> &str {
-    member.trim_end_matches(|c: char| c.is_ascii_digit())
 }
 
 fn readers(diff: &FileDiff) -> impl Iterator<Item = &str> {
@@ -243,11 +228,6 @@ impl<'a> Target<'a, '_> {
             Class::Configuration
         }
     }
-}
-
-/// Whether only `verify` reads a file, although it is in a member's folder.
-pub(in crate::changes) fn is_rule_test(path: &str) -> bool {
-    path.ends_with(".tests.yml")
 }
 
 fn action(before: Option<&str>, after: Option<&str>) -> &'static str {

@@ -1,7 +1,7 @@
 //! `secrets --yaml`: the Secrets of the target `k3s`, for tools that deploy its manifests.
 
 use camino::Utf8Path;
-use lurus_spec::targets::k3s::state::secret_manifests;
+use lurus_spec::targets::k3s::secret_manifests;
 
 use crate::repo::workspace::Workspace;
 use crate::secrets::{

@@ -23,9 +23,8 @@ use camino::{Utf8Path, Utf8PathBuf};
 use fs_err as fs;
 use lurus_spec::targets::compose::is_compose_file;
 
-use super::place::Source;
-use super::service::{Project, Service};
-use super::trial::End;
+use super::case::{Case, Checks, End, Program, Rights, Subject};
+use super::service::Project;
 
 static PROGRAMS: [Program; 22] = [
     COMPOSE,
@@ -117,72 +116,6 @@ const INVENTORY: Program = Program {
     },
     ..PLAIN
 };
-
-/// A program that checks files.
-pub(super) struct Program {
-    /// The command, as the table shows it.
-    pub(super) judge: &'static str,
-    /// The programs that must be on the PATH if no image runs the check; empty if only the image of the service can.
-    pub(super) programs: &'static [&'static str],
-    /// What to install. If the program checks services, it completes the text "put … on the PATH".
-    pub(super) get: &'static str,
-    pub(super) rights: Rights,
-    checks: Checks,
-    /// Returns the command that runs the check, with the arguments that make the program check its files instead of serving.
-    pub(super) asks: fn(&Setting<'_>) -> Vec<String>,
-    /// What that command reads from its standard input.
-    pub(super) input: fn(&Setting<'_>) -> Option<String>,
-    /// For a program that has no check of its own: it is started, and stopped as soon as it prints this text.
-    pub(super) until: Option<&'static str>,
-    /// Evaluates the end of the program; the error is the program's message.
-    pub(super) reads: fn(&Source, &End) -> Result<(), String>,
-}
-
-/// What a program checks.
-enum Checks {
-    /// Single files, without an image.
-    Files(fn(&Utf8Path) -> bool),
-    /// A part of a service, in its image if possible; `None` for a service that it does not check.
-    Services(fn(&Service) -> Option<Subject>),
-}
-
-/// The part of a service that is checked.
-pub(super) enum Subject {
-    /// A file, by its path in the container.
-    File(String),
-    Command,
-}
-
-/// The rights that a program needs.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Rights {
-    Any,
-    /// The rights of root, including administration of the network.
-    Root,
-}
-
-/// The paths that a program uses during a check.
-pub(super) struct Setting<'a> {
-    pub(super) case: &'a Case<'a>,
-    pub(super) config: String,
-    /// A directory that it may write to.
-    pub(super) scratch: Utf8PathBuf,
-    /// The made-up values of secrets, for compose.
-    pub(super) env_file: Utf8PathBuf,
-}
-
-/// One check by one program.
-pub(super) struct Case<'a> {
-    pub(super) by: &'static Program,
-    /// The checked file or service, as the table shows it.
-    pub(super) artifact: String,
-    /// The checked file, or the file that contains the checked command.
-    pub(super) file: Utf8PathBuf,
-    /// The path of the checked file in the service's container.
-    pub(super) inside: Option<String>,
-    /// The service that reads the file. Its image may run the check.
-    pub(super) service: Option<&'a Service>,
-}
 
 impl Case<'_> {
     /// Cases with equal values have the same answer. Only tests of alerts have a value: they are slow, read only the

@@ -1,7 +1,6 @@
 //! Finds the program for a check: the image of the service, or a program on the PATH.
 
 use std::collections::BTreeSet;
-use std::fmt;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
@@ -9,27 +8,11 @@ use camino::{Utf8Path, Utf8PathBuf};
 use fs_err as fs;
 use tempfile::TempDir;
 
-use super::judge::{Case, Rights};
+use super::case::{Case, Rights, Source};
 use super::service::{Project, Service, made_up};
 use crate::backend::docker::succeeds;
 use crate::system::outcome::Failure;
 use crate::system::terminal::eprint;
-
-/// Where a program was found.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Source {
-    Image(String),
-    Path,
-}
-
-impl fmt::Display for Source {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Source::Image(image) => f.write_str(image),
-            Source::Path => f.write_str("PATH"),
-        }
-    }
-}
 
 /// The images and programs on this machine.
 pub(super) struct Places {

@@ -1,47 +1,21 @@
 //! Runs one check. Input: a case, and where its program is. Output: how the program ended, and its messages. A check has a
 //! time limit, and no network if it runs in a container.
 
-use std::process::{Child, Command, ExitStatus};
+use std::process::{Child, Command};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
 use camino::Utf8Path;
 use fs_err as fs;
 
-use super::judge::{Case, Setting};
-use super::place::{Places, Source};
+use super::case::{Case, End, Setting, Source};
+use super::place::Places;
 use super::service::Service;
 
 /// The time limit of a check. Most take a second; the tests of a hundred alerts may take minutes on a small, busy machine.
 const LIMIT: Duration = Duration::from_secs(900);
 /// How often the state of a running program is checked.
 const GLANCE: Duration = Duration::from_millis(20);
-
-/// How a program ended.
-#[derive(Debug)]
-pub(super) enum End {
-    /// It exited without being stopped.
-    Exited(ExitStatus, String),
-    /// It printed the text that the case waits for, and was stopped.
-    Said,
-}
-
-impl End {
-    /// The first message of a program on the PATH that could not run at all; `None` if it ran.
-    ///
-    /// A launcher whose program is missing exits as a shell does: with 126 if the program cannot be run, and with 127 if it
-    /// is not found (POSIX, `env`).
-    pub(super) fn cannot_run(&self) -> Option<&str> {
-        match self {
-            End::Exited(status, said) if matches!(status.code(), Some(126 | 127)) => {
-                let mut lines = said.lines().map(str::trim);
-                let first = lines.find(|line| !line.is_empty());
-                Some(first.unwrap_or("it does not give a reason"))
-            }
-            End::Exited(..) | End::Said => None,
-        }
-    }
-}
 
 /// Runs a check. It fails if the program cannot be started, or does not end in time.
 pub(super) fn run(case: &Case, source: &Source, places: &Places) -> Result<End, String> {

@@ -135,14 +135,6 @@ fn conflicts<'h>(
     other.map(|(name, _)| name).collect()
 }
 
-/// The digests that `sha256sum` printed, by path without `./`. Other lines, such as errors, are skipped.
-pub(crate) fn sums(text: &str) -> BTreeMap<&str, &str> {
-    let lines = text.lines().filter_map(|line| line.split_once("  "));
-    let sums = lines.filter(|(sum, _)| sum.len() == 64);
-    sums.map(|(sum, path)| (path.trim_start_matches("./"), sum))
-        .collect()
-}
-
 /// The digest of each line of a `.env`, by the name of its variable, as a host computes them.
 pub(crate) fn line_digests(text: &str) -> BTreeMap<String, String> {
     let lines = text.lines().filter(|line| !line.starts_with('#'));

@@ -5,6 +5,8 @@
 //! Hosts repeat some of this in `differences.sh.hbs`, because they have only a shell. The script cannot replace this module: it
 //! knows only the files of its host, and Docker on this machine has no script.
 
+pub(super) mod unloaded;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use lurus_spec::file_tree::File;
@@ -15,10 +17,10 @@ use lurus_spec::targets::compose::{
 };
 use lurus_spec::targets::hosts::{Hosts, Trouble};
 
-use super::folder::{Folder, sums};
+use super::folder::Folder;
 use super::maintenance::out_of_service;
-use super::{Finding, Kind, On, few, rollout, unloaded};
-use crate::observe::facts::HostFacts;
+use super::{Finding, Kind, On, few, rollout};
+use crate::observe::facts::{HostFacts, sums};
 use crate::step::Purpose;
 use crate::system::remote::last_line;
 

@@ -10,11 +10,11 @@ use lurus_spec::targets::compose::{ComposeFile, Container, ObservedContainer, di
 use lurus_spec::targets::hosts::Hosts;
 use lurus_spec::targets::hosts::questions::Questions;
 
+use super::group_of;
+use super::sums;
 use super::{COMPOSE, Exposure, Files, HostFacts};
 use crate::backend::runtime::Readiness;
 use crate::observe::capacity::Capacity;
-use crate::observe::drift::sums;
-use crate::observe::former::group_of;
 use crate::observe::history::History;
 use crate::observe::reply::Replies;
 use crate::system::account::is_abandoned;

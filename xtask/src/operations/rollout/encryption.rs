@@ -11,7 +11,7 @@ use super::{Options, Rollout};
 use crate::observe::facts::HostFacts;
 use crate::observe::hosts::Observed;
 use crate::plan::encryption::{self, Pass};
-use crate::plan::rollout::placement;
+use crate::plan::placement;
 use crate::system::outcome::{Failure, refuse};
 use crate::system::target::On;
 

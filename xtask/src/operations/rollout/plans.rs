@@ -27,7 +27,7 @@ use crate::fixture::template::{
     shell,
 };
 use crate::observe::alerts::Alerts;
-use crate::observe::former::group_of;
+use crate::observe::facts::group_of;
 use crate::observe::secrets::LocalSecrets;
 use crate::plan::rollout::Differences;
 use crate::repo::sync::{Mode, sync};

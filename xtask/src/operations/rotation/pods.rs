@@ -1,7 +1,7 @@
 //! Which values of the secrets Kubernetes and its pods have.
 
 use lurus_spec::plan::{Member, Plan, Workload};
-use lurus_spec::targets::k3s::deployment::is_deployment;
+use lurus_spec::targets::k3s::is_deployment;
 use lurus_spec::targets::k3s::{Given, K3s};
 use serde_json::Value;
 

@@ -7,7 +7,7 @@ use lurus_spec::targets::hosts::Hosts;
 
 use super::commit::Commit;
 use crate::check::{Cluster, Group, Harm, replay};
-use crate::observe::former::group_of;
+use crate::observe::facts::group_of;
 use crate::observe::member_lists;
 use crate::step::{Action, Does, Effect, Instance, Purpose, Reason, Stage, Step};
 

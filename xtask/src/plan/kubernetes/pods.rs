@@ -13,7 +13,7 @@ use lurus_spec::plan::{About, Act, Kind, Member, Plan, Steps, Workload};
 use lurus_spec::targets::Target as _;
 use lurus_spec::targets::hosts::quoted;
 use lurus_spec::targets::k3s::K3s;
-use lurus_spec::targets::k3s::deployment::is_deployment;
+use lurus_spec::targets::k3s::is_deployment;
 use lurus_spec::targets::k3s::manifests::applied_together;
 use lurus_spec::targets::k3s::migration::skip_migration;
 use serde_json::{Value, json};

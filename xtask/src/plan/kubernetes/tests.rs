@@ -5,7 +5,7 @@ use std::process::Command;
 use lurus_spec::Compiled;
 use lurus_spec::plan::Plan;
 use lurus_spec::plan::Platform as _;
-use lurus_spec::targets::k3s::deployment::is_deployment;
+use lurus_spec::targets::k3s::is_deployment;
 use serde_json::{Value, json};
 
 use super::pods::Pods;

@@ -7,8 +7,7 @@ use lurus_spec::targets::local::Local;
 
 use super::{TIMEOUT, WHEN};
 use crate::backend::checks::health_check;
-use crate::backend::crashes::FIRST_UPTIME;
-use crate::backend::runtime::OnLocal;
+use crate::backend::runtime::{FIRST_UPTIME, OnLocal};
 use crate::observe::drift::Finding;
 use crate::step::{Action, Stage, Step};
 

@@ -2,10 +2,11 @@
 
 use super::compare::compose_file;
 use super::lists::ListChange;
-use super::{Extent, Planner, placement};
+use super::{Extent, Planner};
 use crate::check::Exception;
 use crate::check::admission::Admission;
 use crate::observe::hosts::Observed;
+use crate::plan::placement;
 use crate::system::outcome::Failure;
 
 impl<'a> Planner<'a> {

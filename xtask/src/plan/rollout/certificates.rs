@@ -9,12 +9,12 @@ use lurus_spec::plan::{Content, Cost, Member, Plan, Tls, Workload};
 use lurus_spec::targets::hosts::Hosts;
 use lurus_spec::targets::{Holder, holders};
 
+use super::FactsByHost;
 use crate::backend::served;
 use crate::observe::facts::HostFacts;
 use crate::observe::hosts::Observed;
 use crate::observe::secrets::{HostSecrets, LocalSecrets};
 use crate::plan::canary::{Canary, backup_name, remove_backup};
-use crate::plan::rollout::steps::FactsByHost;
 use crate::step::Stage;
 use crate::system::target::On;
 

@@ -13,9 +13,7 @@ use lurus_spec::targets::hosts::Hosts;
 use super::Planner;
 use super::compare::{Differences, place};
 use super::lists::ListChange;
-use super::order::start_after_exchange;
 use super::outage;
-use super::steps::FactsByHost;
 use super::turnover::Turnover;
 use crate::changes::phases::{SetUp, Turn, Update, Work};
 use crate::changes::relocated::relocations;
@@ -25,7 +23,7 @@ use crate::check::members::must_keep_serving;
 use crate::observe::departures::Departures;
 use crate::observe::former;
 use crate::observe::hosts::Observed;
-use crate::plan::rollout::certificates;
+use crate::plan::rollout::{FactsByHost, certificates};
 use crate::system::outcome::Failure;
 
 #[derive(Default)]
@@ -374,7 +372,15 @@ fn repair_systems(hosts: &FactsByHost<'_>, change: &mut Change<'_>) {
     }
 }
 
-pub(crate) fn runs(hosts: &FactsByHost<'_>, member: &Member) -> bool {
-    let facts = hosts.get(member.host.as_str());
-    facts.is_some_and(|facts| facts.runs(member.name.as_str()))
+/// Gives a component with new members a restart, in which they join, even if all of them take the places of others.
+pub(super) fn start_after_exchange(turns: &mut Vec<Turn<'_>>, has_new: impl Fn(&Name) -> bool) {
+    for at in (0..turns.len()).rev() {
+        let component = turns[at].component;
+        if turns[at].update == Update::Exchange
+            && has_new(component)
+            && !turns.iter().any(|turn| turn.is(Update::Restart, component))
+        {
+            turns.insert(at + 1, Turn::new(component, Update::Restart));
+        }
+    }
 }

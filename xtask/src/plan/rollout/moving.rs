@@ -14,7 +14,7 @@ use super::turnover::Turnover;
 use crate::backend::drain;
 use crate::changes::relocated::is_rebuilt;
 use crate::observe::departures::{Departure, Departures, is_served};
-use crate::observe::former::group_of;
+use crate::observe::facts::group_of;
 use crate::observe::growth::outgrown;
 use crate::observe::hosts::Observed;
 use crate::step::{Action, Outgoing, Stage, Step, Subject, leads};

@@ -103,19 +103,6 @@ fn add_settings<'p>(
     }
 }
 
-/// Gives a component with new members a restart, in which they join, even if all of them take the places of others.
-pub(super) fn start_after_exchange(turns: &mut Vec<Turn<'_>>, has_new: impl Fn(&Name) -> bool) {
-    for at in (0..turns.len()).rev() {
-        let component = turns[at].component;
-        if turns[at].update == Update::Exchange
-            && has_new(component)
-            && !turns.iter().any(|turn| turn.is(Update::Restart, component))
-        {
-            turns.insert(at + 1, Turn::new(component, Update::Restart));
-        }
-    }
-}
-
 /// Turns the order of the components around.
 fn clients_first(turns: &mut [Turn<'_>]) {
     turns.reverse();

@@ -2,8 +2,7 @@
 
 use lurus_spec::plan::{Member, Workload};
 
-use super::change::runs;
-use super::steps::FactsByHost;
+use super::FactsByHost;
 
 /// Whether a member has neither a container nor data, while most of its group runs: its host has been replaced. So has one whose
 /// joining was interrupted.
@@ -31,6 +30,11 @@ pub(crate) fn is_blank(hosts: &FactsByHost<'_>, workload: &Workload, member: &Me
 /// The mark that a host has while this member joins its group.
 pub(crate) fn joining(member: &str) -> String {
     format!("joining.{member}")
+}
+
+pub(crate) fn runs(hosts: &FactsByHost<'_>, member: &Member) -> bool {
+    let facts = hosts.get(member.host.as_str());
+    facts.is_some_and(|facts| facts.runs(member.name.as_str()))
 }
 
 #[cfg(test)]

@@ -3,48 +3,20 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use lurus_spec::literal::Name;
-use lurus_spec::plan::{Member, Plan, Workload};
+use lurus_spec::plan::{Member, Workload};
 use lurus_spec::targets::hosts::Hosts;
 
-use super::change::Change;
-use super::empty_start::{EmptyStart, needed};
+use super::change::{self, Change};
+use super::empty_start::needed;
 use super::lists::ListChange;
 use super::moving::Moving;
 use super::roles::Roles;
-use super::steps::{FactsByHost, due_migrations, share_certificates};
-use super::turnover::Arrival;
-use super::{Planner, membership, order};
+use super::steps::{Builder, due_migrations, share_certificates};
+use super::{Planner, membership};
 use crate::backend::runtime::OnHosts;
 use crate::changes::phases::Phase;
 use crate::observe::hosts::Observed;
-use crate::plan::migration::Migrations;
-use crate::step::{Restart, Stage};
-
-/// A plan that grows phase by phase.
-pub(super) struct Builder<'a> {
-    pub(super) planner: &'a Planner<'a>,
-    pub(super) plan: &'a Plan,
-    pub(super) observed: &'a Observed,
-    pub(super) change: &'a Change<'a>,
-    pub(super) roles: &'a Roles,
-    pub(super) moving: Moving<'a, 'a>,
-    /// The hosts that get files, also those on which no member changes.
-    pub(super) hosts: FactsByHost<'a>,
-    pub(super) runtime: OnHosts<'a>,
-    /// By component.
-    pub(super) arrivals: BTreeMap<Name, Arrival>,
-    pub(super) migrations: Migrations<'a>,
-    pub(super) stages: Vec<Stage>,
-    /// The number of stages that change nothing yet.
-    pub(super) prepared: usize,
-    /// The components that have had a turn.
-    pub(super) begun: BTreeSet<&'a Name>,
-    /// The members that restart, by host.
-    pub(super) started: BTreeMap<String, Vec<String>>,
-    empty_starts: Vec<EmptyStart<'a>>,
-    /// The instances that get a new version.
-    pub(super) released: Vec<Restart<'a>>,
-}
+use crate::step::Stage;
 
 impl Builder<'_> {
     fn phase(&mut self, phase: Phase) {
@@ -156,7 +128,7 @@ impl Planner<'_> {
                 !membership::becomes_a_cluster(group, change.before.members_of(group))
             })
         });
-        order::start_after_exchange(&mut change.work.turns, |name| arrivals.contains_key(name));
+        change::start_after_exchange(&mut change.work.turns, |name| arrivals.contains_key(name));
         let mut hosts = observed.by_name();
         hosts.retain(|host, _| change.concerned.contains(*host));
         let mut builder = Builder {

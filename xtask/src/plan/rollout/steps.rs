@@ -10,27 +10,29 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 
 use lurus_spec::literal::Name;
-use lurus_spec::plan::{Kind, Member, Workload};
+use lurus_spec::plan::{Kind, Member, Plan, Workload};
 use lurus_spec::record::NAME;
 use lurus_spec::targets::hosts::Hosts;
 
 pub(super) use self::issued::share_certificates;
 pub(super) use self::migrations::due as due_migrations;
+use super::change::Change;
+use super::empty_start::EmptyStart;
 use super::lists::ListChange;
-use super::stages::Builder;
-use super::{certificates, membership};
+use super::moving::Moving;
+use super::roles::Roles;
+use super::turnover::Arrival;
+use super::{FactsByHost, Planner, certificates, membership};
 use crate::backend::drain;
-use crate::backend::runtime::{ANY, Runtime as _, keeps_up, ready, serves, set_up};
+use crate::backend::runtime::{ANY, OnHosts, Runtime as _, keeps_up, ready, serves, set_up};
 use crate::changes::phases::{Turn, Update};
 use crate::changes::proxies::watches;
 use crate::check::healthy;
-use crate::observe::facts::HostFacts;
-use crate::observe::former::group_of;
+use crate::observe::facts::group_of;
+use crate::observe::hosts::Observed;
+use crate::plan::migration::Migrations;
 use crate::plan::restart::RollingRestart;
 use crate::step::{Action, Instance, Reason, Restart, Stage, Step, Subject};
-
-/// The hosts, by name.
-pub(crate) type FactsByHost<'t> = BTreeMap<&'t str, &'t HostFacts>;
 
 impl<'p> Builder<'p> {
     pub(super) fn send_files(&mut self) {
@@ -466,4 +468,30 @@ impl<'p> Builder<'p> {
         let steps = steps.collect();
         self.stages.push(Stage::of(steps));
     }
+}
+
+/// A plan that grows phase by phase.
+pub(super) struct Builder<'a> {
+    pub(super) planner: &'a Planner<'a>,
+    pub(super) plan: &'a Plan,
+    pub(super) observed: &'a Observed,
+    pub(super) change: &'a Change<'a>,
+    pub(super) roles: &'a Roles,
+    pub(super) moving: Moving<'a, 'a>,
+    /// The hosts that get files, also those on which no member changes.
+    pub(super) hosts: FactsByHost<'a>,
+    pub(super) runtime: OnHosts<'a>,
+    /// By component.
+    pub(super) arrivals: BTreeMap<Name, Arrival>,
+    pub(super) migrations: Migrations<'a>,
+    pub(super) stages: Vec<Stage>,
+    /// The number of stages that change nothing yet.
+    pub(super) prepared: usize,
+    /// The components that have had a turn.
+    pub(super) begun: BTreeSet<&'a Name>,
+    /// The members that restart, by host.
+    pub(super) started: BTreeMap<String, Vec<String>>,
+    pub(super) empty_starts: Vec<EmptyStart<'a>>,
+    /// The instances that get a new version.
+    pub(super) released: Vec<Restart<'a>>,
 }

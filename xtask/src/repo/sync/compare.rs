@@ -15,6 +15,7 @@ use similar::TextDiff;
 use walkdir::WalkDir;
 
 use super::{SyncError, digests};
+use crate::repo::commit::checked_out;
 use crate::repo::manifest::{self, Manifest};
 
 /// The files that differ between a directory and a tree.
@@ -159,8 +160,7 @@ impl OnDisk {
             written,
             is_committed: false,
         };
-        disk.written
-            .add_digests(digests::committed(dir, tree, &disk));
+        disk.written.add_digests(committed(dir, tree, &disk));
         Ok(disk)
     }
 
@@ -346,4 +346,19 @@ fn unified(path: &TreePath, old: Option<&(Cow<'_, str>, bool)>, new: Option<&Fil
         .header(&name("a", old.is_some()), &name("b", new.is_some()))
         .to_string();
     text
+}
+
+/// The digests of the committed versions of those files that would otherwise count as edited.
+pub(super) fn committed(dir: &Utf8Path, tree: &FileTree, disk: &OnDisk) -> Manifest {
+    let is_unknown = |path: &&TreePath| {
+        disk.content(path).is_some_and(|content| {
+            let is_fresh = tree
+                .get(path)
+                .is_some_and(|file| file.text.as_bytes() == content);
+            !is_fresh && !disk.written.wrote(path, content)
+        })
+    };
+    let unknown: Vec<&TreePath> = disk.written.paths().filter(is_unknown).collect();
+    let versions = checked_out(dir, &unknown);
+    Manifest::of_contents(versions.iter().map(|(path, text)| (*path, &text[..])))
 }

@@ -7,11 +7,8 @@ use std::io::{self, ErrorKind, Write as _};
 
 use camino::Utf8Path;
 use fs_err as fs;
-use lurus_spec::file_tree::{FileTree, TreePath};
 
-use super::compare::OnDisk;
-use super::replace::beside;
-use crate::repo::commit::checked_out;
+use super::folders::beside;
 use crate::repo::manifest::Manifest;
 
 /// The digests that were recorded in this clone.
@@ -44,19 +41,4 @@ pub(super) fn record<E: From<io::Error>>(
             file.set_len(text.len() as u64)
         });
     Ok(())
-}
-
-/// The digests of the committed versions of those files that would otherwise count as edited.
-pub(super) fn committed(dir: &Utf8Path, tree: &FileTree, disk: &OnDisk) -> Manifest {
-    let is_unknown = |path: &&TreePath| {
-        disk.content(path).is_some_and(|content| {
-            let is_fresh = tree
-                .get(path)
-                .is_some_and(|file| file.text.as_bytes() == content);
-            !is_fresh && !disk.written.wrote(path, content)
-        })
-    };
-    let unknown: Vec<&TreePath> = disk.written.paths().filter(is_unknown).collect();
-    let versions = checked_out(dir, &unknown);
-    Manifest::of_contents(versions.iter().map(|(path, text)| (*path, &text[..])))
 }

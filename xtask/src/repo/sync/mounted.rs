@@ -13,7 +13,7 @@ use camino::Utf8Path;
 use fs_err as fs;
 
 use super::compare::{Changes, Found, OnDisk, as_path};
-use super::replace::{exchange, same_inode};
+use super::folders::{exchange, same_inode};
 
 /// Exchanges new folders for the old ones: folders without changes, and folders without subfolders after they got the new
 /// files. Both folders have the same files at that moment, so readers do not notice the exchange. Returns the outermost

@@ -8,18 +8,19 @@
 use std::collections::BTreeSet;
 use std::fs::Permissions;
 use std::io::{self, Write as _};
-use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
+use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 
 use camino::{Utf8Path, Utf8PathBuf};
 use fs_err as fs;
 use lurus_spec::file_tree::{FileTree, TreePath};
-use rustix::fs::{Access, CWD, RenameFlags, access, renameat_with};
+use rustix::fs::{Access, access};
 use rustix::io::Errno;
 use walkdir::WalkDir;
 
 use super::SyncError;
 use super::compare::{Changes, Found, OnDisk, paths, relative, staying};
+use super::folders::{beside, exchange, parent, same_inode};
 use super::mounted::bring_back;
 
 /// The right to replace a directory, or to read all of it, until it is dropped.
@@ -268,11 +269,6 @@ fn put_in_place(
     }
 }
 
-/// Puts each of two folders in the place of the other.
-pub(super) fn exchange(one: &Path, other: &Path) -> Result<(), Errno> {
-    renameat_with(CWD, one, CWD, other, RenameFlags::EXCHANGE)
-}
-
 /// Creates a hard link to a file that is not ours, or if that is not possible, a copy with the same mode.
 fn carry_over(from: &Path, to: &Path) -> io::Result<()> {
     if let Some(folder) = to.parent() {
@@ -327,21 +323,4 @@ fn remove_folder(path: &Utf8Path) -> io::Result<()> {
 
 fn sync_folder(path: &Path) -> io::Result<()> {
     fs::File::open(path)?.sync_all()
-}
-
-pub(super) fn same_inode(one: &std::fs::Metadata, other: &std::fs::Metadata) -> bool {
-    (one.dev(), one.ino()) == (other.dev(), other.ino())
-}
-
-/// `.generated.lock` for `generated` and `lock`.
-pub(super) fn beside(dir: &Utf8Path, what: &str) -> Utf8PathBuf {
-    let name = dir.file_name().unwrap_or("generated");
-    parent(dir).join(format!(".{name}.{what}"))
-}
-
-fn parent(path: &Utf8Path) -> &Utf8Path {
-    match path.parent() {
-        Some(parent) if !parent.as_str().is_empty() => parent,
-        Some(_) | None => Utf8Path::new("."),
-    }
 }

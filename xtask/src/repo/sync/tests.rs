@@ -10,7 +10,7 @@ use std::time::{Duration, Instant, SystemTime};
 
 use lurus_spec::plan::Cost;
 
-use super::replace::beside;
+use super::folders::beside;
 use super::*;
 
 /// An empty place in which a directory `generated` can be written.

@@ -12,21 +12,9 @@ use super::super::advice::fetch_command;
 use super::super::file::{put, read};
 use super::authority::{Authority, CERTIFICATE};
 use super::fill;
-use super::store::{CURRENT, NEXT, Store};
+use super::store::{AUTHORITY, CERTIFICATES, CURRENT, NEXT, Store};
 use crate::plan::rotation::certificates::{Phase, Stored};
 use crate::system::outcome::Failure;
-
-/// The two things that can be replaced, as the label `of` of the expiry metric has them.
-pub(super) const CERTIFICATES: &str = "certificates";
-pub(super) const AUTHORITY: &str = "authority";
-
-/// The option of `rotate` that replaces one of these.
-pub(super) fn option(what: &str) -> &'static str {
-    match what {
-        AUTHORITY => Phase::TrustBoth.option(),
-        _ => Phase::Renew.option(),
-    }
-}
 
 pub(super) const ROTATION: &str = "rotation.txt";
 /// A line of that file, among the members: the phase has handed out weak certificates before.

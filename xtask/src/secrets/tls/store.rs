@@ -23,7 +23,6 @@ use super::super::certificate::{DAY, SOON, Time};
 use super::super::file::{parent, read};
 use super::super::provided::{FOLDER, make_private, put_readable};
 use super::authority::{Authority, CERTIFICATE, KEY, Signed, too_early};
-use super::rotation::{AUTHORITY, CERTIFICATES, option};
 use super::{entries, fill};
 use crate::plan::rotation::certificates::Phase;
 use crate::repo::workspace::Workspace;
@@ -491,4 +490,17 @@ fn fits(own: &Signed, holder: &Holder<'_>, authority: &Authority) -> bool {
 fn end(ends: i64, now: i64) -> String {
     let verb = if ends <= now { "expired" } else { "expires" };
     format!("{verb} on {}", &Time::minute(ends)[..10])
+}
+
+/// The two things that can be replaced, as the label `of` of the expiry metric has them.
+pub(super) const CERTIFICATES: &str = "certificates";
+
+pub(super) const AUTHORITY: &str = "authority";
+
+/// The option of `rotate` that replaces one of these.
+pub(super) fn option(what: &str) -> &'static str {
+    match what {
+        AUTHORITY => Phase::TrustBoth.option(),
+        _ => Phase::Renew.option(),
+    }
 }

@@ -3,8 +3,8 @@
 use crate::component::observe::{Alert, RuleGroup, Severity};
 use crate::literal::{Duration, Name};
 use crate::product::backups::Backups;
-use crate::product::backups::observe::{NEW, old, one};
 use crate::product::backups::offsite::WAL_DELAY;
+use crate::product::backups::series::{NEW, old, one};
 
 const LABELS: [(&str, &str); 2] = [("job", "$name"), ("instance", "a")];
 const FAILS: &str = "PostgreSQL and the local backups are not affected, but losing the site now would lose more than planned. Follow \"The off-site copy is failing or late\" in the runbook.";

@@ -3,7 +3,7 @@
 use std::fmt::Display;
 
 use crate::plan::Instruction;
-use crate::plan::runbook::{act, lines_of_words};
+use crate::plan::runbook_line::{act, lines_of_words};
 use crate::product::backups::lower::PROGRAM_OF_TASKS;
 use crate::words::Words;
 

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use super::location::{Location, passes_elsewhere};
-use super::statements;
 use crate::model::Setting;
 use crate::plan::DeniedPath;
 use crate::product::common::http::nginx_syntax::Statement;
 use crate::product::nginx::headers::NO_LOGIN;
+use crate::product::nginx::location::{Location, passes_elsewhere};
+use crate::product::nginx::parsed::statements;
 use crate::product::nginx::{Nginx, NginxDirective};
 
 /// The directives that Nginx inherits in this way, and of which some are generated.

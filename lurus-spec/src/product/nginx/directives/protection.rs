@@ -1,13 +1,12 @@
 //! Rules about protections that do not protect.
 
-use super::location::{Location, passed_path};
-use super::routing::BYPASS;
-use super::{Written, statements};
+use super::Written;
 use crate::component::{Check, Rule, View};
 use crate::guarantees::Addresses;
 use crate::guarantees::warning::STATED;
-use crate::product::common::http::nginx_syntax::Statement;
-use crate::product::nginx::policy::{self, Guarded, Policy, Routes, USERS};
+use crate::product::nginx::parsed::statements;
+use crate::product::nginx::policy::{self, Policy, USERS};
+use crate::product::nginx::routes::Routes;
 use crate::product::nginx::{Nginx, VirtualHost};
 use crate::report::{Diagnostic, Report};
 
@@ -105,135 +104,4 @@ fn of_list(written: &Written<'_>) -> Option<Diagnostic> {
     } else {
         None
     }
-}
-
-/// The finding for a `location` or a `rewrite` that hands a service one of its guarded paths, and says nothing about who gets in.
-pub(super) fn unguarded_directive(
-    written: &Written<'_>,
-    statement: &Statement<'_>,
-) -> Option<Diagnostic> {
-    let host = written.host?;
-    let (guarded, help) = match (written.route, &statement.words[..]) {
-        // After `break`, Nginx chooses no route again.
-        (Some(route), ["rewrite", _, target, "break"]) if !route.public => {
-            let routes = Routes::of(written.nginx, host);
-            // The client chooses what follows a variable.
-            let chosen = target.split_once('$').map(|(beginning, _)| beginning);
-            let own = routes.policies(route);
-            let guarded = routes.all.iter().find(|one| {
-                let path = one.route.path.as_str();
-                one.route.to == route.to
-                    && (target.starts_with(path) || chosen.is_some_and(|it| path.starts_with(it)))
-                    && !own.iter().all(|own| one.policy.admits_all_of(own))
-            });
-            (
-                guarded?.route,
-                "end it with `last`; to keep the path open, add `.public()` to its route",
-            )
-        }
-        (None, ["location", ..]) => {
-            let (location, children) = (Location::of(statement)?, statement.children());
-            let passes = |one| passed_path(written.nginx, one).is_some();
-            let rules = ["allow", "auth_basic", "auth_request", "deny"];
-            let has_rules = children.iter().any(|one| rules.contains(&one.name()));
-            if has_rules || !children.iter().any(passes) {
-                return None;
-            }
-            let routes = Routes::of(written.nginx, host);
-            let guarded = routes.all.iter().find(|one| {
-                location.may_take(one.route.path.as_str())
-                    && !one.policy.admits_all_of(&routes.site)
-            });
-            (
-                guarded?.route,
-                "write a route in its place; to keep these paths open, write `auth_basic off;` in it",
-            )
-        }
-        _ => return None,
-    };
-    let (name, path) = (statement.name(), &guarded.path);
-    let finding = BYPASS
-        .error(format!("this `{name}` gets past the guard of {path}"))
-        .primary(written.origin.clone(), "passes its requests on")
-        .secondary(guarded.origin.clone(), "admits fewer clients");
-    Some(finding.help(help))
-}
-
-/// Finds the routes that lack a guard without saying so, and those that an inherited one would close to their clients.
-pub(super) fn unprotected_routes(
-    nginx: &Nginx,
-    host: &VirtualHost,
-    is_accepted: bool,
-) -> Vec<Diagnostic> {
-    let routes = Routes::of(nginx, host);
-    let all = routes.all.iter().enumerate();
-    let found = all
-        .filter(|(_, one)| !one.route.public)
-        .filter_map(|(at, one)| {
-            let (path, name) = (&one.route.path, &host.name);
-            let own = policy::list(&statements(&one.route.directives));
-            let (title, why, other, help) = if let Some(other) = guarded_sibling(&routes, at) {
-                (
-                    format!("the route {path} of {name} lacks the guard of {path}/"),
-                    format!("takes {path}, which many services read as {path}/"),
-                    Some(other),
-                    "give it the same guard",
-                )
-            } else if let Some(parent) =
-                std::iter::successors(routes.parent(one), |it| routes.parent(it))
-                    .find(|shorter| !shorter.policy.conditions.is_subset(&one.policy.conditions))
-            {
-                (
-                    format!(
-                        "the route {path} of {name} lacks a restriction of {}",
-                        parent.route.path
-                    ),
-                    "inherits only the password, the allow list and `auth_request`".to_owned(),
-                    Some(parent),
-                    "give it the same `.directive(…)`",
-                )
-            } else if one.is_in_closed_list
-                && !own.is_empty()
-                && !policy::is_closed(&own)
-                && own != [(true, Addresses::ANYONE)]
-            {
-                (
-                    format!("the route {path} of {name} gets past the allow list around it"),
-                    "its own list replaces that, and admits all other clients".to_owned(),
-                    None,
-                    "repeat that list after its own, with its `deny all;`",
-                )
-            } else if is_accepted && routes.is_closed_by_inheritance(one) {
-                // While L1259 is accepted, the route may be a webhook that relies on inheriting nothing.
-                (
-                    format!(
-                        "the route {path} of {name} inherits a guard, although L1259 is accepted"
-                    ),
-                    "clients without the credentials would be locked out".to_owned(),
-                    routes.parent(one),
-                    "to guard it, remove the acceptance or repeat the guard on this route",
-                )
-            } else {
-                return None;
-            };
-            let mut finding = BYPASS.error(title).primary(one.route.origin.clone(), why);
-            if let Some(other) = other {
-                finding = finding.secondary(other.route.origin.clone(), "admits fewer clients");
-            }
-            Some(finding.help(format!(
-                "{help}; to keep it open, write `Route::new({:?}, …).public()`",
-                path.as_str()
-            )))
-        });
-    found.collect()
-}
-
-/// The route `/admin/`, if it admits fewer clients than this route `/admin`, which takes that very path from it.
-fn guarded_sibling<'r, 'a>(routes: &'r Routes<'a>, at: usize) -> Option<&'r Guarded<'a>> {
-    let one = &routes.all[at];
-    let with_slash = format!("{}/", one.route.path);
-    let later = routes.all[at + 1..].iter();
-    let mut below = later.take_while(|other| other.route.path.as_str() <= with_slash.as_str());
-    let sibling = below.find(|other| other.route.path.as_str() == with_slash)?;
-    (!sibling.policy.admits_all_of(&one.policy)).then_some(sibling)
 }

@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 
 use super::Written;
 use super::inheritance::{Key, key};
-use super::location::passes_elsewhere;
 use crate::component::{Check, Rule, View};
 use crate::model::Setting;
 use crate::product::common::http::nginx_syntax::Statement;
 use crate::product::nginx::access::Proxies;
+use crate::product::nginx::location::passes_elsewhere;
 use crate::product::nginx::{Nginx, Route, headers};
 use crate::report::Report;
 

@@ -2,11 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use super::{Written, statements};
+use super::Written;
 use crate::component::{Check, EndpointRef, Rule, View};
 use crate::literal::Name;
 use crate::product::nginx::Nginx;
-use crate::product::nginx::lower::{asset_upstream, upstream, upstream_of};
+use crate::product::nginx::location::{asset_upstream, upstream, upstream_of};
+use crate::product::nginx::parsed::statements;
 use crate::report::Report;
 use crate::words::listed;
 

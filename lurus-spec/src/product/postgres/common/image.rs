@@ -12,7 +12,8 @@ use crate::component::{Component, Site};
 use crate::literal::{Image, Size};
 use crate::model::{ImagePin, Meta};
 use crate::plan::{Build, Workload, checked};
-use crate::product::postgres::common::{extensions, python};
+use crate::product::postgres::common::extensions;
+use crate::product::postgres::common::python::{self, release};
 use crate::template;
 use crate::versions::{is_valkey, updated_postgres};
 
@@ -137,15 +138,6 @@ pub(in crate::product) fn installed(meta: &Meta, base: &Base, site: &Site<'_>) -
     let own = meta.image.as_ref().map(|set| set.value.name());
     let pin = site.inventory.image(own.unwrap_or(base.built));
     pin.map(|pin| pin.image.version()).unwrap_or_default()
-}
-
-/// The release of Patroni at the beginning of an image tag: 4.1.6 for `4.1.6-pg16`. The recipe installs this release,
-/// so that an image always contains the release in its tag, and an older tag keeps meaning the older release.
-pub(in crate::product::postgres) fn release(image: &Image) -> Option<String> {
-    match image.version()[..] {
-        [major, minor, patch, ..] => Some(format!("{major}.{minor}.{patch}")),
-        _ => None,
-    }
 }
 
 /// The text in the tag of an image before its release of pgBackRest.

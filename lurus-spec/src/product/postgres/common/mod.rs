@@ -23,6 +23,7 @@ mod options;
 pub(in crate::product) mod owners;
 pub(in crate::product) mod parameters;
 pub(super) mod python;
+pub(super) mod python_check;
 pub(in crate::product) mod rotation;
 pub(in crate::product) mod scripts;
 mod server;

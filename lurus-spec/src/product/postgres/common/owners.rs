@@ -6,7 +6,6 @@
 
 use crate::plan::cost::ONLY_REMOVED;
 use crate::plan::{Cost, KeyCost};
-use crate::product::postgres::common::scripts::Databases;
 use crate::product::postgres::common::{Contents, SqlDatabase};
 use crate::words::Words;
 use crate::yaml::{Node, map};
@@ -104,4 +103,15 @@ pub(in crate::product) fn key_costs(contents: &Contents<'_>, databases: Database
         }
     }
     costs
+}
+
+/// Who creates the databases, and what is in them.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::product) enum Databases {
+    /// The scripts do both.
+    Own,
+    /// Something else creates them, and lets a pooler look up passwords there. The scripts do the rest.
+    Finished,
+    /// As before, and other servers send everything that is in them, except the privileges on new schemas.
+    Received,
 }

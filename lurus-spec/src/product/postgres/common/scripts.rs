@@ -9,8 +9,9 @@ use serde::Serialize;
 use crate::component::Lowering;
 use crate::literal::{Duration, Name};
 use crate::plan::{Body, Comparison, ConfigFile, Cost, Symbol, Text, Tls};
+use crate::product::postgres::common::owners::{self, Databases};
 use crate::product::postgres::common::server::{FOR_MONITORING, Lookup};
-use crate::product::postgres::common::{Contents, Locale, SqlDatabase, SqlUser, archive, owners};
+use crate::product::postgres::common::{Contents, Locale, SqlDatabase, SqlUser, archive};
 use crate::template;
 use crate::words::Words;
 use crate::yaml::{Node, map, seq};
@@ -32,17 +33,6 @@ pub(in crate::product) struct Particulars {
     /// What a primary goes back to after it was let commit alone: Patroni's settings as JSON members, or `synchronous_standby_names`.
     pub(in crate::product) synchronous: String,
     pub(in crate::product) lock_queue_timeout: Duration,
-}
-
-/// Who creates the databases, and what is in them.
-#[derive(Clone, Copy, Debug)]
-pub(in crate::product) enum Databases {
-    /// The scripts do both.
-    Own,
-    /// Something else creates them, and lets a pooler look up passwords there. The scripts do the rest.
-    Finished,
-    /// As before, and other servers send everything that is in them, except the privileges on new schemas.
-    Received,
 }
 
 /// Values for `member.sh.hbs`.

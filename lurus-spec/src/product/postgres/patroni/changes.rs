@@ -6,7 +6,7 @@ use crate::plan::{Comparison, Rotation};
 use crate::product::postgres::common::rotation::Servers;
 use crate::product::postgres::common::scripts;
 use crate::product::postgres::patroni::Patroni;
-use crate::product::postgres::patroni::configuration::MOUNT;
+use crate::product::postgres::patroni::shared_settings::MOUNT;
 use crate::words::Words;
 
 /// The comparisons for one group of members.

@@ -8,11 +8,10 @@ use crate::model::Encryption;
 use crate::plan::{Symbol, Tls};
 use crate::product::postgres::common::image::installed;
 use crate::product::postgres::common::{REST, SQL, archive, settings, tls};
+use crate::product::postgres::patroni::shared_settings::MOUNT;
 use crate::product::postgres::patroni::{EtcdCa, Patroni, Servers, major, slots};
 use crate::yaml::{Node, map, seq};
 
-/// Where the configuration is mounted.
-pub(super) const MOUNT: &str = "/etc/patroni";
 /// Name and path of Patroni's own configuration file.
 pub(super) const FILE: &str = "patroni.yml";
 pub(super) const PATH: &str = "/etc/patroni/patroni.yml";

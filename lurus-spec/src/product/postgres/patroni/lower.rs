@@ -12,14 +12,15 @@ use crate::plan::{
 };
 use crate::product::common::{inline_script, probe};
 use crate::product::postgres::common::image::{POSTGRES, recipe, without_anonymous_volume};
-use crate::product::postgres::common::scripts::{self, Databases, Particulars};
+use crate::product::postgres::common::owners::{self, Databases};
+use crate::product::postgres::common::scripts::{self, Particulars};
 use crate::product::postgres::common::{
-    Contents, Postgres as _, Promises, REST, activity, archive, console, observe as postgres,
-    owners, tls,
+    Contents, Postgres as _, Promises, REST, activity, archive, console, observe as postgres, tls,
 };
 use crate::product::postgres::patroni::configuration::{
-    FILE, MOUNT, PATH, bootstrap, configuration, lock, own, platform, quorum, scheme, scope,
+    FILE, PATH, bootstrap, configuration, lock, own, platform, quorum, scheme, scope,
 };
+use crate::product::postgres::patroni::shared_settings::MOUNT;
 use crate::product::postgres::patroni::{EtcdCa, Patroni, Servers, cost, major, move_in, timers};
 use crate::words::Words;
 use crate::yaml::Node;

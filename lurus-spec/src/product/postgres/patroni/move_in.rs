@@ -15,7 +15,7 @@ use crate::plan::{
 };
 use crate::product::postgres::common::{Postgres as _, Source, SqlDatabase, as_part, numbered};
 use crate::product::postgres::patroni::Patroni;
-use crate::product::postgres::patroni::configuration::MOUNT;
+use crate::product::postgres::patroni::shared_settings::MOUNT;
 use crate::words::Words;
 use crate::yaml::{Node, map, seq};
 

@@ -16,7 +16,7 @@ use crate::plan::{
 };
 use crate::product::postgres::common::{PRIMARY, PostgresRef};
 use crate::product::postgres::patroni::Patroni;
-use crate::product::postgres::patroni::configuration::MOUNT;
+use crate::product::postgres::patroni::shared_settings::MOUNT;
 use crate::words::Words;
 use crate::yaml::{Node, map, seq};
 

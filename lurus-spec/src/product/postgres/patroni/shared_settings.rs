@@ -3,8 +3,10 @@
 use crate::component::Lowering;
 use crate::file_tree::digest;
 use crate::plan::{Body, ConfigFile, Cost, Text, Workload};
-use crate::product::postgres::patroni::configuration::MOUNT;
 use crate::yaml::Node;
+
+/// Where the configuration is mounted.
+pub(super) const MOUNT: &str = "/etc/patroni";
 
 /// Adds the tag by which members see that all of them describe the same settings.
 pub(super) fn tags(

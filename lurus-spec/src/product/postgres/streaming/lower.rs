@@ -12,9 +12,10 @@ use crate::plan::{
 use crate::product::postgres::common::image::{
     POSTGRES, of_server, recipe, without_anonymous_volume,
 };
-use crate::product::postgres::common::scripts::{self, Databases, Particulars};
+use crate::product::postgres::common::owners::{self, Databases};
+use crate::product::postgres::common::scripts::{self, Particulars};
 use crate::product::postgres::common::{
-    Postgres as _, SQL, Sizes, activity, archive, console, observe, owners, settings, tls,
+    Postgres as _, SQL, Sizes, activity, archive, console, observe, settings, tls,
 };
 use crate::product::postgres::streaming::Streaming;
 use crate::template;

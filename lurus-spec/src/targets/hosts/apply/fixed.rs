@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use super::is_store;
 use crate::file_tree::digest;
 use crate::plan::{Member, Plan, Workload};
-use crate::targets::encryption::client_auth;
+use crate::targets::client_auth::client_auth;
 use crate::targets::shell;
 
 pub(super) fn lines(plan: &Plan) -> Vec<String> {

@@ -7,7 +7,7 @@ use serde::Serialize;
 use crate::file_tree::header;
 use crate::plan::Plan;
 use crate::targets::k3s::K3s;
-use crate::targets::k3s::bootstrap::API_PORT;
+use crate::targets::k3s::topology::API_PORT;
 use crate::targets::shell;
 use crate::template;
 

@@ -11,8 +11,7 @@ use tokio_postgres::Config;
 
 use super::way::{leads_to, toward};
 use super::{Postgres, bounded, connect};
-use crate::drill::INTERVAL;
-use crate::patience;
+use crate::patience::{self, INTERVAL};
 use crate::service::CheckResult;
 
 /// The number of simultaneous connections: more than the pool has for one database.

@@ -1,6 +1,7 @@
 //! Caddy reads its file and prepares everything in it, but does not serve.
 
-use super::{Checks, PLAIN, Program, Subject, words};
+use super::{PLAIN, words};
+use crate::commands::verify::case::{Checks, Program, Subject};
 
 pub(super) const PROGRAM: Program = Program {
     judge: "caddy validate",

@@ -3,7 +3,8 @@
 //! to.
 
 use super::etcd::free_ports;
-use super::{Checks, PLAIN, Program, Subject, words};
+use super::{PLAIN, words};
+use crate::commands::verify::case::{Checks, Program, Subject};
 
 pub(super) const PROGRAM: Program = Program {
     judge: "clickhouse-server",

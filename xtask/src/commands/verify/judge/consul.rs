@@ -1,6 +1,7 @@
 //! Consul validates its settings together with the services that the agent registers, which are in a folder next to them.
 
-use super::{Checks, PLAIN, Program, Subject, words};
+use super::{PLAIN, words};
+use crate::commands::verify::case::{Checks, Program, Subject};
 
 pub(super) const PROGRAM: Program = Program {
     judge: "consul validate",

@@ -6,9 +6,8 @@ use std::net::{Ipv4Addr, TcpListener};
 
 use serde_json::Value;
 
-use super::{Checks, PLAIN, Program, Subject};
-use crate::commands::verify::place::Source;
-use crate::commands::verify::trial::End;
+use super::PLAIN;
+use crate::commands::verify::case::{Checks, End, Program, Source, Subject};
 
 pub(super) const PROGRAM: Program = Program {
     judge: "etcd",

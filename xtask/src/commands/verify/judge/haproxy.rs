@@ -1,7 +1,7 @@
 //! HAProxy checks its file. A warning counts as a failure.
 
-use super::{Checks, PLAIN, Program, Subject, succeeded, unless, words};
-use crate::commands::verify::trial::End;
+use super::{PLAIN, succeeded, unless, words};
+use crate::commands::verify::case::{Checks, End, Program, Subject};
 
 pub(super) const PROGRAM: Program = Program {
     judge: "haproxy -c",

@@ -3,8 +3,8 @@
 
 use std::os::unix::process::ExitStatusExt as _;
 
-use super::{Checks, PLAIN, Program, Rights, words};
-use crate::commands::verify::trial::End;
+use super::{PLAIN, words};
+use crate::commands::verify::case::{Checks, End, Program, Rights};
 
 pub(super) const PACKET_FILTER: Program = Program {
     judge: "nft -c",

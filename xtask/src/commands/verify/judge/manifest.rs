@@ -3,7 +3,8 @@
 
 use camino::Utf8Path;
 
-use super::{Checks, PLAIN, Program, silent, words};
+use super::{PLAIN, silent, words};
+use crate::commands::verify::case::{Checks, Program};
 
 /// The release of the program: its schemas cover every release of Kubernetes up to its own number.
 const GET: &str = "pip install kubernetes-validate==1.37.0";

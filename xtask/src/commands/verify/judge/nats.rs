@@ -1,6 +1,7 @@
 //! The NATS server checks its file, with the variables that the file refers to.
 
-use super::{Checks, PLAIN, Program, Subject, words};
+use super::{PLAIN, words};
+use crate::commands::verify::case::{Checks, Program, Subject};
 
 pub(super) const PROGRAM: Program = Program {
     judge: "nats-server -t",

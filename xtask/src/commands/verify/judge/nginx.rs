@@ -1,7 +1,8 @@
 //! Nginx checks its file, with a temporary certificate if the operator has not provided one. It needs the files at their
 //! paths in the container, so only its image can run the check.
 
-use super::{Checks, PLAIN, Program, Subject, words};
+use super::{PLAIN, words};
+use crate::commands::verify::case::{Checks, Program, Subject};
 
 pub(super) const PROGRAM: Program = Program {
     judge: "nginx -t",

@@ -1,9 +1,8 @@
 //! Patroni validates its file. It also tries to reach every etcd member, which fails here, so its exit code says nothing:
 //! only its other messages count.
 
-use super::{Checks, PLAIN, Program, Subject, unless, words};
-use crate::commands::verify::place::Source;
-use crate::commands::verify::trial::End;
+use super::{PLAIN, unless, words};
+use crate::commands::verify::case::{Checks, End, Program, Source, Subject};
 
 pub(super) const PROGRAM: Program = Program {
     judge: "patroni --validate-config",

@@ -1,8 +1,8 @@
 //! PgBouncer can only check a file by loading it: it is started with the file. If the file is good, PgBouncer exits only
 //! because its address does not exist here.
 
-use super::{Checks, PLAIN, Program, Subject, unless, words};
-use crate::commands::verify::trial::End;
+use super::{PLAIN, unless, words};
+use crate::commands::verify::case::{Checks, End, Program, Subject};
 
 pub(super) const PROGRAM: Program = Program {
     judge: "pgbouncer",

@@ -4,7 +4,9 @@
 use camino::absolute_utf8;
 use fs_err as fs;
 
-use super::{Checks, PLAIN, Program, Service, Subject, rule_tests, words};
+use super::{PLAIN, rule_tests, words};
+use crate::commands::verify::case::{Checks, Program, Subject};
+use crate::commands::verify::service::Service;
 
 /// The configuration, and the rule files that it names.
 pub(super) const CONFIGURATION: Program = Program {

@@ -2,7 +2,8 @@
 //! exist here and its ports may be in use, so they are replaced.
 
 use super::etcd::free_ports;
-use super::{Checks, PLAIN, Program, Subject, succeeded, words};
+use super::{PLAIN, succeeded, words};
+use crate::commands::verify::case::{Checks, Program, Subject};
 
 pub(super) const PROGRAM: Program = Program {
     judge: "redis-server",

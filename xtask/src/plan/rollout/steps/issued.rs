@@ -5,8 +5,9 @@ use lurus_spec::plan::{Content, Issuer, Plan};
 use lurus_spec::targets::Target as _;
 use lurus_spec::targets::hosts::{Hosts, quoted};
 
-use super::{Builder, FactsByHost};
+use super::Builder;
 use crate::changes::phases::{Turn, Update};
+use crate::plan::rollout::FactsByHost;
 use crate::step::{Action, Stage, Step};
 use crate::system::remote::Root;
 

@@ -7,6 +7,7 @@ use lurus_spec::targets::compose::ObservedContainer;
 use super::*;
 use crate::check::Waivers;
 use crate::fixture::minimal;
+use crate::observe::facts::HostFacts;
 use crate::observe::hosts::Observed;
 use crate::observe::secrets::LocalSecrets;
 use crate::plan::encryption::Pass;

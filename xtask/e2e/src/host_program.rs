@@ -35,7 +35,7 @@ pub struct Program(pub(super) PathBuf);
 pub(super) fn built_in() -> Result<PathBuf> {
     let here = std::env::current_exe().context("cannot find this program")?;
     let path = here.with_file_name("make-hosts");
-    std::fs::write(&path, include_str!("make-hosts.sh"))
+    std::fs::write(&path, include_str!("hosts/make-hosts.sh"))
         .and_then(|()| std::fs::set_permissions(&path, Permissions::from_mode(0o755)))
         .with_context(|| format!("cannot write {}", path.display()))?;
     Ok(path)

@@ -5,12 +5,12 @@ use std::collections::BTreeMap;
 use lurus_spec::file_tree::File;
 use lurus_spec::plan::{Cost, Plan};
 
-use super::place::Place;
-use super::{Finding, Kind, few, rollout};
+use super::Place;
+use crate::observe::drift::{Finding, Kind, few, rollout};
 use crate::observe::facts::{COMPOSE, HostFacts};
 
 /// Whether a change of this file needs more than `docker compose up`.
-pub(super) fn needs_loading(file: &File) -> bool {
+pub(in crate::observe::drift) fn needs_loading(file: &File) -> bool {
     matches!(file.impact.cost, Cost::Reload(_) | Cost::Steps(_))
 }
 

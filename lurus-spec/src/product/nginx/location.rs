@@ -1,8 +1,8 @@
 //! Which requests an author's `location` takes, and what it does with them.
 
-use super::statements;
+use crate::component::EndpointRef;
 use crate::product::common::http::nginx_syntax::Statement;
-use crate::product::nginx::lower::upstream;
+use crate::product::nginx::parsed::statements;
 use crate::product::nginx::{Nginx, VirtualHost};
 
 /// A `location` that clients can request.
@@ -121,4 +121,18 @@ pub(super) fn passes_elsewhere(nginx: &Nginx, block: &Statement<'_>) -> bool {
         .children()
         .iter()
         .any(|child| child.name() == "proxy_pass" && passed_path(nginx, child).is_none())
+}
+
+/// The upstream of an endpoint.
+pub(super) fn upstream(endpoint: &EndpointRef) -> String {
+    format!("{}.{}", endpoint.component, endpoint.endpoint)
+}
+
+/// The upstream of an endpoint for the requests that it forwards to one service.
+pub(super) fn upstream_of(endpoint: &EndpointRef, service: &EndpointRef) -> String {
+    format!("{}.{}", upstream(endpoint), upstream(service))
+}
+
+pub(super) fn asset_upstream(endpoint: &EndpointRef) -> String {
+    format!("{}.assets", upstream(endpoint))
 }

@@ -1,0 +1,48 @@
+//! Splits a group into the parts that can share one template of pods.
+
+use crate::plan::{Member, Symbol, Workload};
+use crate::targets::k3s::fill::of_template;
+
+/// The label of the pods of one part of a group.
+pub(super) const PART: &str = "part";
+
+/// Members of a group that share one template.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Part {
+    Whole,
+    /// The first, which has other settings.
+    First,
+    /// All but the first.
+    Others,
+}
+
+impl Part {
+    pub(super) fn members(self, workload: &Workload) -> &[Member] {
+        let all = &workload.members[..];
+        match self {
+            Self::Whole => all,
+            Self::First => all.get(..1).unwrap_or_default(),
+            Self::Others => all.get(1..).unwrap_or_default(),
+        }
+    }
+
+    /// The value of its pods' label; `None` if the group has only one part.
+    pub(super) fn label(self) -> Option<&'static str> {
+        match self {
+            Self::Whole => None,
+            Self::First => Some("first"),
+            Self::Others => Some("others"),
+        }
+    }
+}
+
+pub(super) fn parts(workload: &Workload) -> &'static [Part] {
+    let differs =
+        |symbol: &Symbol| matches!(symbol, Symbol::FirstElse(first, others) if first != others);
+    let split = workload.members.len() > 1 && of_template(workload).into_iter().any(differs);
+    if split {
+        &[Part::First, Part::Others]
+    } else {
+        &[Part::Whole]
+    }
+}

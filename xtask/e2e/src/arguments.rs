@@ -1,0 +1,13 @@
+//! The arguments that the test gets, and those that it gives itself on a host.
+
+use clap::Parser;
+use lurus_commands::tool::Arguments;
+
+/// Reads what follows `--` on the command line.
+pub(crate) fn rest<T: Parser>(arguments: &Arguments) -> T {
+    let words = arguments.rest.iter().map(String::as_str);
+    T::parse_from(["e2e"].into_iter().chain(words))
+}
+
+/// The first argument of a process that does the work of the test on a host. No command has this name.
+pub(crate) const ON_HOST: &str = "drive-e2e";
