@@ -77,6 +77,22 @@ const LAYERS: &[&str] = &[
     "program",
 ];
 
+/// The roots of the crates that have modules.
+const CRATES: &[&str] = &[
+    "lurus-macros/src/lib.rs",
+    "lurus-spec/inventory/src/lib.rs",
+    "lurus-spec/literal/src/lib.rs",
+    "lurus-spec/report/src/lib.rs",
+    "lurus-spec/src/lib.rs",
+    "lurus-spec/yaml/src/lib.rs",
+    "tests/cluster/main.rs",
+    "tests/cluster/sequence/src/main.rs",
+    "xtask/e2e/src/lib.rs",
+    "xtask/lurus/src/lib.rs",
+    "xtask/lurus/src/main.rs",
+    "xtask/src/lib.rs",
+];
+
 /// What reaches a file, a process, a clock or the terminal.
 const INPUT_AND_OUTPUT: &[&str] = &[
     "Workspace",
@@ -166,11 +182,21 @@ fn no_room_of_the_compiler_uses_a_later_one() {
     assert!(arrows > 500, "only {arrows} uses were read");
 }
 
-/// The modules of the commands, by path, without tests and comments.
 fn modules_of_commands() -> BTreeMap<String, String> {
-    let (mut found, mut due) = (BTreeMap::new(), vec!["lib".to_owned()]);
+    let found = modules("xtask/src/lib.rs");
+    assert!(found.len() > 200, "only {} modules were read", found.len());
+    found
+}
+
+/// The modules below the root of a crate, by path, without tests and comments.
+fn modules(root: &str) -> BTreeMap<String, String> {
+    let (folder, root) = root.rsplit_once('/').expect("it is in a folder");
+    let root = root.trim_end_matches(".rs");
+    let (mut found, mut due) = (BTreeMap::new(), vec![root.to_owned()]);
     while let Some(module) = due.pop() {
-        let text = fs::read_to_string(format!("../xtask/src/{module}.rs")).expect(&module);
+        let text = fs::read_to_string(format!("../{folder}/{module}.rs"))
+            .or_else(|_| fs::read_to_string(format!("../{folder}/{module}/mod.rs")))
+            .expect(&module);
         let program = text
             .split("#[cfg(test)]\nmod tests {")
             .next()
@@ -182,16 +208,117 @@ fn modules_of_commands() -> BTreeMap<String, String> {
                 if let [.., "mod", name] = Vec::from_iter(line.split(' '))[..]
                     && let Some(name) = name.trim_start_matches("r#").strip_suffix(';')
                 {
-                    due.push(format!("{module}/{name}").replace("lib/", ""));
+                    let path = format!("{module}/{name}");
+                    due.push(if module == root {
+                        name.to_owned()
+                    } else {
+                        path
+                    });
                 }
             }
             is_for_tests = line == "#[cfg(test)]";
         }
         found.insert(module, code);
     }
-    found.remove("lib");
-    assert!(found.len() > 200, "only {} modules were read", found.len());
+    found.remove(root);
     found
+}
+
+/// A module includes those below it. `migrations` reads old formats for all layers, and is left out.
+#[test]
+fn sibling_modules_import_each_other_in_no_cycle() {
+    let (mut read, mut found) = (0, Vec::new());
+    for root in CRATES {
+        let mut imports = imports_between_siblings(&modules(root));
+        imports.retain(|(_, to), _| to != "migrations");
+        read += imports.len();
+        // An import is in no cycle if nothing leads to it, or on from it.
+        loop {
+            let (sources, targets): (BTreeSet<_>, BTreeSet<_>) = imports.keys().cloned().unzip();
+            let before = imports.len();
+            imports.retain(|(from, to), _| targets.contains(from) && sources.contains(to));
+            if imports.len() == before {
+                break;
+            }
+        }
+        found.extend(imports.values().map(|example| format!("{root}: {example}")));
+    }
+    assert!(read > 1000, "only {read} imports were read");
+    none(
+        "a cycle; move what its modules share into a third one",
+        &found,
+    );
+}
+
+/// Which module imports which of its siblings, each with an example.
+fn imports_between_siblings(
+    modules: &BTreeMap<String, String>,
+) -> BTreeMap<(String, String), String> {
+    let mut imports = BTreeMap::new();
+    for (module, code) in modules {
+        let from = Vec::from_iter(module.split('/'));
+        let mut code = code.replace("$crate::", "");
+        for depth in 0..from.len() {
+            let ancestor = String::from_iter(from[..depth].iter().flat_map(|name| [*name, "::"]));
+            code = code.replace(
+                &"super::".repeat(from.len() - depth),
+                &format!("crate::{ancestor}"),
+            );
+        }
+        for path in used(&code, "crate::") {
+            let to = Vec::from_iter(path.split([':', ' ']).filter(|name| !name.is_empty()));
+            if let Some(fork) = from.iter().zip(&to).position(|(one, other)| one != other)
+                && let [from, to] = [&from, &to].map(|names| names[..=fork].join("/"))
+                && modules.contains_key(&to)
+            {
+                imports.insert((from, to), format!("{module} uses {path}"));
+            }
+        }
+    }
+    imports
+}
+
+/// It knows only what a user can type and read, so it drives the last release too.
+#[test]
+fn the_sequence_test_uses_no_crate_of_lurus() {
+    let found = search("tests/cluster/sequence/src", |line| {
+        let crates = [
+            "lurus",
+            "lurus_commands",
+            "lurus_e2e",
+            "lurus_example",
+            "lurus_spec",
+            "sample",
+            "shop",
+        ];
+        let named = crates
+            .into_iter()
+            .filter(|name| line.contains(&format!("{name}::")));
+        named.map(str::to_owned).collect()
+    });
+    none("a crate of Lurus is used", &found);
+}
+
+/// `common` is below the products, and `rules` above them.
+#[test]
+fn each_folder_of_product_is_a_product_or_common_or_rules() {
+    let mut found = Vec::new();
+    for (module, code) in modules("lurus-spec/src/product/mod.rs") {
+        let folder = module.split('/').next().unwrap_or_default();
+        let is_product = lurus_spec::product::BUILT_IN
+            .iter()
+            .any(|built_in| built_in.manual.kind.replace('-', "_") == folder);
+        if !is_product && !["common", "postgres", "rules"].contains(&folder) {
+            found.push(format!("{module} is in no product"));
+        }
+        for path in used(&code, "crate::product::") {
+            let other = path.split("::").next().unwrap_or_default();
+            if other != folder && (folder == "common" || other == "rules") {
+                found.push(format!("{module} uses {path}"));
+            }
+        }
+    }
+    none("the layout of `product` is broken", &found);
 }
 
 #[test]
@@ -346,11 +473,11 @@ fn the_modules_of_secrets_import_in_one_direction() {
 
 /// A folder of `product` has one product, or a family: a folder for each of its products, and one for what they share.
 #[test]
-fn products_use_only_the_front_modules_of_others_and_never_in_a_circle() {
+fn products_use_only_the_front_modules_of_others() {
     let folder = Path::new("../lurus-spec/src/product");
     let is_module =
         |path: &str| folder.join(path).is_dir() || folder.join(path).with_extension("rs").is_file();
-    let mut uses: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+    let mut uses = 0;
     for file in sources(folder) {
         let shown = file.strip_prefix(folder).expect("it is below the folder");
         let shown = shown.display().to_string();
@@ -371,8 +498,8 @@ fn products_use_only_the_front_modules_of_others_and_never_in_a_circle() {
         }
         for path in used(program, "crate::product::") {
             let (other, inside) = path.split_once("::").unwrap_or((&path, ""));
-            // The rest are a few functions for all of them, and front modules by themselves.
-            if inside.is_empty() || !folder.join(other).is_dir() {
+            // The rest are what all of them share, and front modules by themselves.
+            if inside.is_empty() || other == "common" || !folder.join(other).is_dir() {
                 continue;
             }
             let inside = inside.split("::").next().unwrap_or_default();
@@ -382,31 +509,16 @@ fn products_use_only_the_front_modules_of_others_and_never_in_a_circle() {
                     !is_module(&inside),
                     "{shown} uses the insides of {other}: {path}"
                 );
-                uses.entry(own.to_owned())
-                    .or_default()
-                    .insert(other.to_owned());
+                uses += 1;
             } else if inside != part && !part.ends_with("/mod") && is_family(&folder.join(own)) {
                 assert!(
                     is_module(&inside),
                     "{shown} uses its own front module: {path}"
                 );
-                uses.entry(part.clone()).or_default().insert(inside);
             }
         }
     }
-    assert!(uses.len() > 10, "only {uses:?} were read");
-    // What uses nothing that is left is in no circle.
-    while let Some(done) = uses.keys().find(|one| {
-        let mut others = uses[*one].iter();
-        !others.any(|other| uses.contains_key(other))
-    }) {
-        let done = done.clone();
-        uses.remove(&done);
-    }
-    assert!(
-        uses.is_empty(),
-        "these products use each other in a circle: {uses:#?}"
-    );
+    assert!(uses > 10, "only {uses} uses were read");
 }
 
 fn is_family(folder: &Path) -> bool {
