@@ -14,7 +14,7 @@ mod command;
 mod config;
 mod controller;
 mod denied;
-mod deployment;
+pub mod deployment;
 mod directory;
 mod dns;
 mod edge;
