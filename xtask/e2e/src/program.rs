@@ -2,6 +2,7 @@
 
 use std::process::ExitCode;
 
+use clap::Parser as _;
 use lurus_commands::tool::{Arguments, Files, Refusal};
 
 use crate::arguments::ON_HOST;

@@ -18,7 +18,7 @@ use crate::compose::Inside;
 use crate::contract::{AddressedMember, Clients};
 use crate::env_file::EnvFile;
 use crate::files::read;
-use crate::remote::{Ask, Door, Listed, Reply, ask};
+use crate::remote::{Ask, Door, Listed, Reply};
 use crate::service::{self, Hazard, Service, Writer};
 
 // The options of an agent. They have no help texts, because only the test calls agents.
