@@ -10,7 +10,7 @@ pub(crate) const DOMAIN: &str = "chat.example.com";
 
 /// Its one host is `node-1`. The main process listens on 8100, and the workers on 8110 and 8111.
 pub(crate) fn cluster() -> Cluster {
-    let mut cluster = empty().encryption(Encryption::Required);
+    let mut cluster = empty().without_failover().encryption(Encryption::Required);
     let on = [NODE_1];
     let etcd = cluster.add(Etcd::new("etcd").on(on));
     let database = SqlDatabase::new("synapse").locale("C");
@@ -123,7 +123,7 @@ fn it_needs_no_workaround() {
             .on([NODE_1])
             .alertmanager(&alerts),
     );
-    let compiled = compiled(&cluster.without_failover());
+    let compiled = compiled(&cluster);
     assert!(compiled.warnings.is_empty(), "{:#?}", compiled.warnings);
     let has = |path: &str, text: &str| {
         let file = read(&compiled, &format!("test/hosts/node-1/{path}"));

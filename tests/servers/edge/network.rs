@@ -121,7 +121,10 @@ impl Network {
             if let Some(path) = path.as_str().strip_prefix("test/hosts/node-1/") {
                 let path = folder.join(path);
                 fs::create_dir_all(path.parent().expect("a folder")).expect("a folder");
-                fs::write(path, file.text.replace("network_mode: host", &shared)).expect("a file");
+                let text = file.text.replace("network_mode: host", &shared);
+                // This machine may have no journal.
+                let text = text.replace("driver: journald", "driver: json-file");
+                fs::write(path, text).expect("a file");
             }
         }
         fs::write(folder.join(".env"), secrets).expect("a file");

@@ -53,6 +53,7 @@ pub(super) const TABLES: [&ValueDoc; 5] = [
     &table! { "References":
         "Inventory" => "The hosts, networks and images of `spec/*.toml`: `production::inventory()`.",
         "HostRef" => "A host of the inventory: `production::hosts::NODE_1`, or one of `production::hosts::ALL`.",
+        "HostList" => "The trait that gives a list of hosts `.take(3)` and `.skip(1)`. Both also fit a cluster with fewer hosts.",
         "NetworkRef" => "A network of the inventory: `production::networks::LAN`.",
         "ImageRef" => "An image of `spec/images.toml`: `images::WEB`.",
         "ComponentRef" => "The trait of all references that `cluster.add(…)` returns, for functions that take any of them.",
