@@ -104,7 +104,8 @@ fn every_kind_of_value_is_refused_as_text() {
         "`api http`",
     );
     let url = format!("http://{}/v1", api.http());
-    finds(with(web().env("A", url)), "Error L1252", "`api http`");
+    let said = super::drawn(&described(&with(web().env("A", url))));
+    assert!(said.contains("error[L1252]"), "{said}");
     let mut cluster = empty();
     let key = cluster.key("cookies", Key::hex(64));
     cluster.add(web().env("COOKIE_SECRET", key.to_string()));

@@ -136,7 +136,8 @@ pub struct Backups {
     #[option(
         default_value = "sunday 05:00",
         cost = "procedure",
-        call = r#".restore_tests("sunday 05:00")"#
+        call = r#".restore_tests("sunday 05:00")"#,
+        once = "write one `cron` schedule with all the times, such as `0 5 * * 0,3`"
     )]
     restore_tests: Option<Setting<Schedule>>,
     /// Where the backup passphrase (the secret `<backups>-pass`) is stored outside the cluster. No backup can be read without it.

@@ -5,7 +5,6 @@ use lurus_spec::prelude::*;
 use super::commands::{Stop, Terminal};
 use super::commit::{Settings, TEMPLATE};
 use super::explore::ROLLOUT;
-use super::members::site;
 use super::regressions::{converges, interrupted};
 use super::world::World;
 
@@ -23,6 +22,13 @@ fn starts_empty(mut world: World, goal: Settings, flags: &str) {
     let line = format!("{ROLLOUT}{flags} --start-empty");
     Terminal::new().whole(&mut world, goal.commit(), &line);
     converges(world, goal);
+}
+
+/// A disposable cluster may start empty.
+fn site(numbers: &[u8]) -> (Cluster, Vec<HostRef>) {
+    let (mut cluster, hosts) = super::members::site(numbers);
+    cluster.disposable = None;
+    (cluster.without_failover(), hosts)
 }
 
 /// A cache on the first host, and the database on the others, if there are any.
@@ -62,12 +68,9 @@ fn the_only_server_fails_while_it_grows() {
 fn with_application(numbers: &[u8]) -> Cluster {
     let (mut cluster, hosts) = site(numbers);
     let [front, store] = [[hosts[0]], [hosts[1]]];
-    let pg = cluster.add(
-        Streaming::new("pg")
-            .on(store)
-            .primary(hosts[1])
-            .database("app"),
-    );
+    let etcd = cluster.add(Etcd::new("etcd").on(store));
+    let pg = cluster.add(Patroni::new("pg").on(store).etcd(&etcd).database("app"));
+    cluster.add(HaProxy::new("haproxy").on(hosts.clone()).postgres(&pg));
     let dsn = pg.primary().dsn("app");
     let service = |name| {
         Service::new(name, ImageRef::new("store"))
