@@ -213,9 +213,7 @@ fn taken(ty: &Type) -> String {
         })
     });
     let inner = inner.unwrap_or_else(|| quote!(#ty).to_string());
-    let given = inner
-        .strip_prefix("Input<")
-        .and_then(|rest| rest.strip_suffix('>'));
+    let given = inner.strip_circumfix("Input<", '>');
     given.unwrap_or(&inner).to_owned()
 }
 

@@ -256,7 +256,7 @@ impl Record {
             let except = value.except.iter();
             let except: String = except.map(|name| format!(" without {name}")).collect();
             let time = value.within.as_ref();
-            let within = time.map_or_else(String::new, |time| format!(" within {}", time.value));
+            let within = time.map_or_default(|time| format!(" within {}", time.value));
             say_nested(
                 "survives",
                 format!("{value}{within}{except}"),

@@ -391,7 +391,7 @@ impl<'t> Walk<'t> {
         };
         let (is_local, mut rest) = match rest.strip_prefix('@') {
             Some(rest) => (true, rest),
-            None => (false, rest.strip_prefix("./").unwrap_or(rest)),
+            None => (false, rest.trim_prefix("./")),
         };
         let mut up = 0;
         while let Some(after) = rest
@@ -471,7 +471,7 @@ fn segments(path: &str) -> Vec<String> {
             None => rest.split_at(rest.find(['.', '/']).unwrap_or(rest.len())),
         };
         names.push(name.to_owned());
-        rest = after.strip_prefix(['.', '/']).unwrap_or(after);
+        rest = after.trim_prefix(['.', '/']);
     }
     names
 }

@@ -37,10 +37,7 @@ pub fn variables(
 }
 
 fn compose_variable(line: &str) -> Option<(&str, String)> {
-    let (name, value) = line
-        .strip_prefix("export ")
-        .unwrap_or(line)
-        .split_once('=')?;
+    let (name, value) = line.trim_prefix("export ").split_once('=')?;
     let quoted = value.trim_start();
     let Some(quote) = quoted.chars().next().filter(|c| matches!(c, '"' | '\'')) else {
         return Some((

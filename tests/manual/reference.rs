@@ -100,7 +100,7 @@ fn the_rules_are_fresh() {
 fn module_docs(path: &str) -> String {
     let source = fs::read_to_string(path).unwrap();
     let docs = source.lines().map_while(|line| line.strip_prefix("//!"));
-    let lines = docs.map(|line| line.strip_prefix(' ').unwrap_or(line));
+    let lines = docs.map(|line| line.trim_prefix(' '));
     Vec::from_iter(lines).join("\n")
 }
 

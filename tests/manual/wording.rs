@@ -78,7 +78,7 @@ fn words(text: &str) -> String {
     for token in tokens.filter(|token| !["#", "//", "///", "//!"].contains(token)) {
         let word = token.trim_start_matches(['(', '[', '"', '*', '“']);
         let bare = word.trim_end_matches([')', ']', '"', '*', '”', '.', ',', ';', ':', '?', '!']);
-        words += bare.strip_suffix("'s").unwrap_or(bare);
+        words += bare.trim_suffix("'s");
         // No phrase continues after a punctuation mark.
         words += if bare == word { " " } else { " | " };
     }

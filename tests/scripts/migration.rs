@@ -47,7 +47,7 @@ fn prepared(timeout: &str, files: &[(&str, &str)]) -> TempDir {
 /// What a failed script prints, and the arguments with which it has started a container.
 fn run(folder: &TempDir) -> (Option<String>, String) {
     let output = shell(folder, "migrate.sh").output().expect("a shell");
-    let printed = String::from_utf8_lossy(&output.stderr).into_owned();
+    let printed = String::from_utf8_lossy_owned(output.stderr);
     assert!(!folder.path().join("container").exists(), "{printed}");
     let runs = fs::read_to_string(folder.path().join("runs")).unwrap_or_default();
     ((!output.status.success()).then_some(printed), runs)

@@ -82,7 +82,7 @@ impl Trial {
     fn run(&self, secret: &str, words: &[&str]) -> Result<u32, String> {
         let output = self.command(secret, words).output().unwrap();
         if !output.status.success() {
-            return Err(String::from_utf8_lossy(&output.stderr).into_owned());
+            return Err(String::from_utf8_lossy_owned(output.stderr));
         }
         let printed = String::from_utf8(output.stdout).unwrap();
         Ok(printed.lines().last().unwrap().parse().unwrap())

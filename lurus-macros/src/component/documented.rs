@@ -12,7 +12,7 @@ pub(crate) fn paragraphs(attributes: &[Attribute]) -> Vec<String> {
     let mut fenced = false;
     let texts: Vec<String> = attributes.iter().filter_map(doc_text).collect();
     for line in texts.join("\n").lines() {
-        let line = line.strip_prefix(' ').unwrap_or(line).trim_end();
+        let line = line.trim_prefix(' ').trim_end();
         let fence = line.trim_start().starts_with("```");
         if line.is_empty() && !fenced {
             if !paragraph.is_empty() {

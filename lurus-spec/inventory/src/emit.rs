@@ -157,9 +157,9 @@ fn handles<'a>(handle: &str, named: impl Iterator<Item = (&'a String, String)>) 
 /// `ecs.g7.xlarge, 4 cores, 16GiB memory, 100GiB ssd disk; zone a; app 10.0.0.11`.
 fn host_doc(host: &Host) -> String {
     let instance = host.instance.as_ref();
-    let instance = instance.map_or_else(String::new, |instance| format!("{}, ", instance.value));
+    let instance = instance.map_or_default(|instance| format!("{}, ", instance.value));
     let kind = host.disk_kind.as_ref();
-    let kind = kind.map_or_else(String::new, |kind| format!("{} ", kind.value));
+    let kind = kind.map_or_default(|kind| format!("{} ", kind.value));
     let (cores, memory, disk) = (host.cores.value, &host.memory.value, &host.disk.value);
     let size = format!("{instance}{cores} cores, {memory} memory, {disk} {kind}disk");
     let addresses = host.addresses.iter();

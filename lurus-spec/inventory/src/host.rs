@@ -153,7 +153,7 @@ impl Reading<'_> {
         let ssh_user =
             ssh_user.and_then(|field| self.text::<SshUser>(&field, &what, SSH_USER.example));
         let ssh_port = ssh_port.and_then(|field| self.ssh_port(&field, &what));
-        let open_ports = open_ports.map_or_else(Vec::new, |field| self.open_ports(&field, &what));
+        let open_ports = open_ports.map_or_default(|field| self.open_ports(&field, &what));
         Some(Host {
             name: name?,
             addresses: addresses?,

@@ -189,7 +189,7 @@ impl File {
     /// The file's name without its extension, which is the name of the site: `minimal` for `spec/minimal.toml`.
     fn stem(&self) -> &str {
         let name = self.path.rsplit('/').next().unwrap_or(&self.path);
-        name.strip_suffix(".toml").unwrap_or(name)
+        name.trim_suffix(".toml")
     }
 }
 

@@ -161,7 +161,7 @@ impl Reading<'_> {
         let cidr = cidr.and_then(|field| self.range(&field, &what));
         let gateway = gateway.and_then(|field| self.text::<Ip>(&field, &what, GATEWAY.example));
         let routed = routed.and_then(|field| self.table(&field, ROUTED.example));
-        let routed = routed.map_or_else(Vec::new, |table| self.source.entries(table));
+        let routed = routed.map_or_default(|table| self.source.entries(table));
         let routed = routed.iter();
         let routed = routed.filter_map(|range| self.range(range, &what));
         let routed = routed.collect();

@@ -68,7 +68,7 @@ impl Text {
         let end = next.map_or(self.text.len(), |next| next - 1);
         let line = &self.text[begin..end];
         Some(Line {
-            text: line.strip_suffix('\r').unwrap_or(line),
+            text: line.trim_suffix('\r'),
             begin,
         })
     }

@@ -187,7 +187,7 @@ fn runs(phrases: &Phrases, part: &Part<'_>, workload: &Workload) -> Markdown {
         let ports = ports.map(|port| format!("{} {}", port.name, port.port));
         ports.collect::<Vec<_>>()
     };
-    let first = workload.members.first().map(ports).unwrap_or_default();
+    let first = workload.members.first().map_or_default(ports);
     let shared = workload.members.iter().all(|member| ports(member) == first);
     let members = workload.members.iter().map(|member| {
         let mut place = Vec::new();

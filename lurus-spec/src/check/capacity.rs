@@ -268,9 +268,8 @@ fn finding(host: &Host, shares: Shares<'_>, enough: Option<(Size, Size)>) -> Dia
         Some(_) | None => limits.saturating_add(system),
     };
     let lacking = lacking.saturating_sub(host.memory);
-    let larger = enough.map_or_else(String::new, |(memory, _)| {
-        format!("give {} a `memory` of {memory}, ", host.name)
-    });
+    let larger =
+        enough.map_or_default(|(memory, _)| format!("give {} a `memory` of {memory}, ", host.name));
     let finding = MEMORY
         .error(format!(
             "{} needs {} more memory",

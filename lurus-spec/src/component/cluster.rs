@@ -330,7 +330,7 @@ impl Cluster {
     pub(crate) fn encryption_at(&self, name: &Name) -> Option<Encryption> {
         self.store(name)?;
         let said = self.encryption_said(name);
-        Some(said.map(|said| said.value).unwrap_or_default())
+        Some(said.map_or_default(|said| said.value))
     }
 
     /// Requires that every component keeps serving after this failure. The compiler tries every

@@ -48,7 +48,7 @@ impl<'a> Way<'a> {
         if provider.endpoint(&endpoint.endpoint)?.reach == Reach::Each {
             return Some(Self::Each(first));
         }
-        let hosts = client.map(Group::hosts).unwrap_or_default();
+        let hosts = client.map_or_default(Group::hosts);
         if let Some(whole) = all.iter().find(|it| hosts.is_subset(&it.group.hosts())) {
             return Some(Self::Beside(vec![*whole]));
         }

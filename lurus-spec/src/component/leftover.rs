@@ -31,7 +31,7 @@ impl<'t> Detailed<'t> {
         let Some((name, details)) = text.split_once(" (") else {
             return Self::new(text, &[]);
         };
-        let details = details.strip_suffix(')').unwrap_or(details);
+        let details = details.trim_suffix(')');
         let details = details.split(", ").collect();
         Self { name, details }
     }

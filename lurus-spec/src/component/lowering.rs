@@ -232,8 +232,7 @@ impl<'a> Lowering<'a> {
             roles: self.roles(component, group),
             inside: declared
                 .filter(|_| self.platform.shares_addresses())
-                .map(|group| group.inside.clone())
-                .unwrap_or_default(),
+                .map_or_default(|group| group.inside.clone()),
             ..Workload::new(group, component, image, resources)
         }
     }

@@ -431,7 +431,7 @@ impl Value {
                         self.text_of(part, &|endpoint| lowering.transport(consumer, endpoint));
                     Vec::from_iter(text.map(Piece::Literal))
                 }
-                Part::User(endpoint) => login(endpoint).map_or_else(Vec::new, |it| named(&it.user)),
+                Part::User(endpoint) => login(endpoint).map_or_default(|it| named(&it.user)),
                 Part::Password(endpoint) => login(endpoint)
                     .map(|login| Piece::Hole(Symbol::Secret(login.password.clone())))
                     .into_iter()
@@ -442,7 +442,7 @@ impl Value {
                     .into_iter()
                     .collect(),
                 Part::Urls { scheme, endpoint } => {
-                    let login = login(endpoint).map_or_else(String::new, |login| {
+                    let login = login(endpoint).map_or_default(|login| {
                         let password = Symbol::Secret(login.password.clone());
                         format!("{}:{password}@", login.user)
                     });

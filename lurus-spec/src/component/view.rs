@@ -65,7 +65,7 @@ impl<'a> View<'a> {
     pub(crate) fn has_refused(&self, component: &Name, option: &str) -> bool {
         let mut all = self.declared.iter().map(|(component, _)| component);
         let found = all.find(|found| found.meta().name.value == *component);
-        let refused = found.map(|found| found.refused()).unwrap_or_default();
+        let refused = found.map_or_default(|found| found.refused());
         refused.iter().any(|refused| refused.option == option)
     }
 

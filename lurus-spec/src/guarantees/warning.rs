@@ -17,7 +17,7 @@ pub(super) fn implies(own: &str, other: &str) -> bool {
 /// The code, the setting, and whether it is accepted.
 pub(crate) fn parts(text: &str) -> Option<(&str, &str, bool)> {
     let text = text.strip_prefix("warning ")?;
-    let rest = text.strip_suffix(ACCEPTED).unwrap_or(text);
+    let rest = text.trim_suffix(ACCEPTED);
     let (code, setting) = rest.split_once(' ').unwrap_or((rest, ""));
     Some((code, setting, rest != text))
 }

@@ -22,7 +22,7 @@ literal! {
 
 fn check_certificate_name(text: &str) -> Result<(), LiteralError> {
     let refuse = |why: &str| Err(LiteralError::not_a("a certificate name", text, why));
-    let domain = text.strip_prefix("*.").unwrap_or(text);
+    let domain = text.trim_prefix("*.");
     if domain.contains('*') {
         return refuse("a wildcard can only be the whole first label, as in `*.example.com`");
     }

@@ -78,7 +78,7 @@ impl Inventory {
     /// The public addresses of the host with this name.
     pub fn public_addresses(&self, host: &HostName) -> Vec<PublicAddress> {
         let host = self.host_named(host);
-        host.map(Host::public_addresses).unwrap_or_default()
+        host.map_or_default(Host::public_addresses)
     }
 
     /// The public addresses on a host's own interfaces.

@@ -88,8 +88,7 @@ impl FileMount {
 impl Container {
     /// Grants a Linux capability, such as `IPC_LOCK`. It takes effect for root, and for a program with that file capability.
     pub fn add_capability(&mut self, name: &'static str) -> &mut Self {
-        self.capabilities
-            .insert(name.strip_prefix("CAP_").unwrap_or(name));
+        self.capabilities.insert(name.trim_prefix("CAP_"));
         self
     }
 

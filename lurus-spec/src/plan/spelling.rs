@@ -189,7 +189,7 @@ fn any_reading(path: &str, is_exact: bool) -> String {
     for word in segments.iter().skip(1).rev().map(|segment| word(segment)) {
         rest = format!("(?:{UNDECIDED}|{GAP}+(?:{UNDECIDED}|{word}{rest}))");
     }
-    let first = segments.first().copied().map(word).unwrap_or_default();
+    let first = segments.first().copied().map_or_default(word);
     format!("(?://+[^/?]+)?/{GAP}*{first}{rest}")
 }
 

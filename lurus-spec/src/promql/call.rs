@@ -17,7 +17,7 @@ impl Reader<'_> {
             let names = names.map(|function| function.name);
             let known = names.chain(AGGREGATIONS.iter().map(|(name, _)| *name));
             let meant = nearest(name, known);
-            let ask = meant.map_or(String::new(), |meant| format!("; did you mean `{meant}`?"));
+            let ask = meant.map_or_default(|meant| format!("; did you mean `{meant}`?"));
             return Err(mistake(at, format!("there is no function `{name}`{ask}")));
         };
         let function = &FUNCTIONS[index];

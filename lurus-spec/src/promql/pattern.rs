@@ -245,7 +245,7 @@ impl Pattern<'_> {
             let rest = &self.text[at..];
             let class = rest.strip_prefix("[:");
             if let Some((name, _)) = class.and_then(|rest| rest.split_once(":]")) {
-                if !CLASSES.contains(&name.strip_prefix('^').unwrap_or(name)) {
+                if !CLASSES.contains(&name.trim_prefix('^')) {
                     let why = format!("there are no signs called `[:{name}:]`");
                     return Err(mistake(at, why));
                 }
@@ -298,7 +298,7 @@ impl Pattern<'_> {
                 None => rest[1..].get(..1).unwrap_or_default(),
             };
             let braces = if rest[1..].starts_with('{') { 2 } else { 0 };
-            let plain = name.strip_prefix('^').unwrap_or(name);
+            let plain = name.trim_prefix('^');
             let is_script = plain.len() > 2 && plain.starts_with(|c: char| c.is_ascii_uppercase());
             if !CATEGORIES.contains(&plain) && !is_script {
                 let why = format!("Unicode has no signs called `{plain}`");

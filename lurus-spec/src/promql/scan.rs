@@ -62,7 +62,7 @@ impl Reader<'_> {
                 _ if c == quote => {
                     self.at = open + at;
                     // Escapes can make bytes that are no text; nothing that is compared has them.
-                    return Ok(String::from_utf8_lossy(&value).into_owned());
+                    return Ok(String::from_utf8_lossy_owned(value));
                 }
                 '\\' if quote != '`' => {
                     let (sign, length) = escaped(&rest[at..], quote).ok_or_else(|| {
@@ -124,7 +124,7 @@ impl Reader<'_> {
 fn number(text: &str) -> Option<f64> {
     let hexadecimal = text.strip_prefix("0x").or_else(|| text.strip_prefix("0X"));
     if let Some(digits) = hexadecimal {
-        let digits = digits.strip_prefix('_').unwrap_or(digits);
+        let digits = digits.trim_prefix('_');
         let number = i64::from_str_radix(&joined(digits)?, 16).ok()?;
         return (!digits.starts_with('+')).then_some(number as f64);
     }

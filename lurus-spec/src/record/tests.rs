@@ -191,7 +191,7 @@ fn left(leftover: Leftover, before: &str, after: &str) -> Vec<(String, Option<Op
     let changes = Record::parse(before).changes(&new).into_iter();
     let said = changes.map(|change| {
         let instead = change.instead.as_deref();
-        let instead = instead.map_or_else(String::new, |instead| format!("; {instead}"));
+        let instead = instead.map_or_default(|instead| format!("; {instead}"));
         (format!("{change}{instead}"), change.cost)
     });
     said.collect()

@@ -88,7 +88,7 @@ impl Version {
     /// The version that a text begins with, after a `v`: of `v1.0.0-rc.51` the 51st candidate of 1.0.0. A text that begins
     /// with no number has none.
     pub fn parse(text: &str) -> Option<Self> {
-        let text = text.strip_prefix('v').unwrap_or(text);
+        let text = text.trim_prefix('v');
         let end = text.find(|c: char| !c.is_ascii_digit() && c != '.');
         let (numbers, rest) = text.split_at(end.unwrap_or(text.len()));
         let numbers: Option<Vec<u64>> = numbers

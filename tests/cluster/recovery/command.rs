@@ -51,7 +51,7 @@ impl RestoreCommand {
         command.args(words).env("NO_COLOR", "1");
         let output = process::output(&shown, "cargo xtask", command, LINE).await?;
         let printed = [output.stdout, output.stderr].concat();
-        let printed = String::from_utf8_lossy(&printed).into_owned();
+        let printed = String::from_utf8_lossy_owned(printed);
         ensure!(output.status.success(), "`{shown}` failed:\n{printed}");
         Ok(printed)
     }

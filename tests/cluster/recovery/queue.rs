@@ -27,7 +27,7 @@ impl Queue {
     /// Lets nothing wait in a member from now on.
     pub(super) fn close(layout: &Layout, member: &str) -> Result<Self> {
         let service = layout.service(member);
-        let mounts = service.map(|service| service.mounts()).unwrap_or_default();
+        let mounts = service.map_or_default(|service| service.mounts());
         let folder = mounts
             .iter()
             .find(|mount| mount.to.trim_start_matches(LINKED_CONFIG) == FOLDER);

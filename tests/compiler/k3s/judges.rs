@@ -47,7 +47,7 @@ fn kubernetes_tools_accept_the_manifests() {
 /// The output of a program that has to accept the files.
 fn judge(command: &mut Command) -> String {
     let output = command.output().expect("the program is installed");
-    let said = String::from_utf8_lossy(&output.stdout).into_owned();
+    let said = String::from_utf8_lossy_owned(output.stdout);
     let wrong = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "{command:?}: {said}{wrong}");
     said

@@ -30,7 +30,7 @@ fn stopped(phase: &str) -> (bool, String) {
     let mut stop = shell(&folder, "member.sh");
     let output = stop.args(["stop", "pg-3"]).env("PHASE", phase).output();
     let output = output.expect("a shell");
-    let said = String::from_utf8_lossy(&output.stderr).into_owned();
+    let said = String::from_utf8_lossy_owned(output.stderr);
     (output.status.success(), said)
 }
 

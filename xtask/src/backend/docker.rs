@@ -308,7 +308,7 @@ fn listen(stream: Option<impl Read + Send + 'static>) -> thread::JoinHandle<Stri
             // If reading fails, the text that was read so far is used.
             let _ = stream.read_to_end(&mut bytes);
         }
-        String::from_utf8_lossy(&bytes).into_owned()
+        String::from_utf8_lossy_owned(bytes)
     })
 }
 

@@ -412,7 +412,7 @@ pub(super) fn line(cost: &Cost, what: &str, because: &str) -> Line {
         Cost::Procedure(how) => (Severity::Procedure, Some(how.to_string())),
         Cost::DataDanger(how) => (Severity::Danger, Some(how.to_string())),
     };
-    let how = how.map_or_else(String::new, |how| format!(": {how}"));
+    let how = how.map_or_default(|how| format!(": {how}"));
     let line = Line::new(severity, format!("{what}{because}{how}"));
     Line {
         by_hand: line.by_hand && !matches!(cost, Cost::Steps(_)),

@@ -59,7 +59,7 @@ pub(crate) fn follow(before: &mut Before, description: &Description) -> Vec<Rena
     for compiled in &description.compiled {
         let name = &compiled.name;
         let record = before.text(&format!("{name}/{NAME}"));
-        let record = record.map(|text| Record::parse(&text)).unwrap_or_default();
+        let record = record.map_or_default(|text| Record::parse(&text));
         // Only this target has a folder for each host.
         let folder = format!("{name}/{}", Hosts.name());
         for (from, to) in record.renamed_hosts(&compiled.record) {

@@ -83,7 +83,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
             }
             for (cluster, _, compiled) in &judged {
                 let compiled = compiled.as_ref().filter(|_| !cluster.development);
-                eprint(&compiled.map(unreachable).unwrap_or_default());
+                eprint(&compiled.map_or_default(unreachable));
             }
             if found.is_empty() && of_secrets.is_empty() {
                 let checked = count(clusters.len(), "cluster");

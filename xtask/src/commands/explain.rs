@@ -75,7 +75,7 @@ fn rule(workspace: &Workspace, code: &str) -> Result<String, Failure> {
     let mut known = rules.iter();
     let Some(rule) = known.find(|rule| rule.code.eq_ignore_ascii_case(code)) else {
         let near = nearest(code, rules.iter().map(|rule| rule.code));
-        let hint = near.map_or_else(String::new, |near| format!("did you mean {near}? "));
+        let hint = near.map_or_default(|near| format!("did you mean {near}? "));
         return Err(Failure::Usage(format!(
             "there is no rule `{code}`; {hint}`cargo xtask explain` lists every rule"
         )));
@@ -107,7 +107,7 @@ fn file(workspace: &Workspace, what: &str) -> Result<String, Failure> {
     let Some(file) = compiled.tree.get(&place.path) else {
         let paths = compiled.tree.iter().map(|(path, _)| path.as_str());
         let near = nearest(place.path.as_str(), paths);
-        let hint = near.map_or_else(String::new, |near| format!("; did you mean {near}?"));
+        let hint = near.map_or_default(|near| format!("; did you mean {near}?"));
         let path = &place.path;
         return Err(Failure::Usage(format!("`gen` writes no file {path}{hint}")));
     };
@@ -284,7 +284,7 @@ fn service_at(text: &str, line: usize) -> Option<&str> {
         return None;
     }
     lines[section..].iter().rev().find_map(|line| {
-        let name = line.strip_prefix("  ")?.strip_suffix(':')?;
+        let name = line.strip_circumfix("  ", ':')?;
         (!name.starts_with(' ')).then(|| name.trim_matches('"'))
     })
 }

@@ -136,7 +136,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
             )
         }
         Outcome::Stale(changes) => {
-            let cluster = cluster.map_or_else(String::new, |name| format!(" --cluster {name}"));
+            let cluster = cluster.map_or_default(|name| format!(" --cluster {name}"));
             format!(
                 "{}{ERROR}stale:{ERROR:#} {folder} does not match spec/: {} stale, {} missing, {} stray; to update it:\n  cargo xtask gen{cluster}\n",
                 list(

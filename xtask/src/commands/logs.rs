@@ -263,7 +263,7 @@ fn stream(
     let mut child = shell.stdout(Stdio::piped()).spawn()?;
     let output = child.stdout.take().expect("it is piped");
     for line in BufReader::new(output).split(b'\n').map_while(Result::ok) {
-        let line = String::from_utf8_lossy(&line).into_owned();
+        let line = String::from_utf8_lossy_owned(line);
         let lines = match &mut reader {
             Some(reader) => reader.lines(&line),
             None => vec![line],

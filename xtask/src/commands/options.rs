@@ -137,7 +137,7 @@ fn find<'a>(manuals: &'a [Manual], kind: &str) -> Result<&'a Manual, Failure> {
     let mut manuals = manuals.iter();
     manuals.find(|manual| manual.kind == kind).ok_or_else(|| {
         let near = nearest(kind, known.iter().copied());
-        let hint = near.map_or_else(String::new, |near| format!("did you mean `{near}`? "));
+        let hint = near.map_or_default(|near| format!("did you mean `{near}`? "));
         Failure::Usage(format!(
             "there is no component `{kind}`; {hint}the components are: {}",
             known.join(", ")

@@ -52,7 +52,7 @@ fn corrected(arguments: &Create) -> String {
             // Without it, the corrected command would go to the default target.
             let target = arguments
                 .on
-                .map_or_else(String::new, |on| format!(" --on {}", on.name()));
+                .map_or_default(|on| format!(" --on {}", on.name()));
             format!("to rotate secrets, run `cargo xtask secrets rotate {rest}{target}`")
         }
         Some(verb) => format!("run `cargo xtask secrets {verb} {rest}`"),

@@ -264,9 +264,7 @@ fn skips(cases: &[Case], judged: &[Opinion]) -> String {
         .map(|((judge, Skip { why, how }), times)| {
             let times = count(times, "artifact");
             let why = why.as_ref();
-            let why = why.map_or_else(String::new, |why| {
-                format!(", which cannot run here ({why})")
-            });
+            let why = why.map_or_default(|why| format!(", which cannot run here ({why})"));
             format!("{WARNING}skipped:{WARNING:#} {judge} on {times}{why}; to get it: {how}\n")
         })
         .collect()

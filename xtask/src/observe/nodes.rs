@@ -39,7 +39,7 @@ impl Cluster {
             let status = |list: &str, kind: &str, field: &str| {
                 let mut all = object["status"][list].as_array().into_iter().flatten();
                 let own = all.find(|own| own["type"] == kind);
-                own.map(|own| text(&own[field])).unwrap_or_default()
+                own.map_or_default(|own| text(&own[field]))
             };
             match object["kind"].as_str() {
                 Some("Node") => {

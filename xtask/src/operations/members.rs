@@ -154,7 +154,7 @@ pub(crate) fn named<'p>(
     let groups: Vec<&str> = groups.collect();
     let members = plan.members().map(|(_, member)| member.name.as_str());
     let near = nearest(name, groups.iter().copied().chain(members));
-    let hint = near.map_or_else(String::new, |near| format!("did you mean `{near}`? "));
+    let hint = near.map_or_default(|near| format!("did you mean `{near}`? "));
     Err(Failure::Usage(format!(
         "no container of {} belongs to `{name}`; {hint}name one of these, or one of their members: {}",
         plan.folder,

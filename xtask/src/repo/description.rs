@@ -47,7 +47,7 @@ pub(crate) fn clusters(workspace: &Workspace, name: Option<&str>) -> Result<Vec<
     clusters.retain(|cluster| cluster.name.value.as_str() == name);
     if clusters.is_empty() {
         let near = nearest(name, names.iter().map(String::as_str));
-        let hint = near.map_or_else(String::new, |near| format!("did you mean `{near}`? "));
+        let hint = near.map_or_default(|near| format!("did you mean `{near}`? "));
         return Err(Failure::Usage(format!(
             "there is no cluster `{name}`; {hint}spec/lib.rs has: {}",
             names.join(", ")

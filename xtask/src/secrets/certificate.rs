@@ -371,7 +371,7 @@ fn openssl(arguments: &[&str], text: &str) -> io::Result<Option<String>> {
     if !output.status.success() {
         return Ok(None);
     }
-    let said = String::from_utf8_lossy(&output.stdout).into_owned();
+    let said = String::from_utf8_lossy_owned(output.stdout);
     answers().insert(question, said.clone());
     Ok(Some(said))
 }
@@ -398,7 +398,7 @@ fn read(text: &str) -> Vec<Block> {
     let mut blocks = Vec::new();
     let mut open: Option<Block> = None;
     for line in text.lines().map(str::trim_end) {
-        let tag = |word: &str| line.strip_prefix(word)?.strip_suffix("-----");
+        let tag = |word: &str| line.strip_circumfix(word, "-----");
         if let Some(tag) = tag("-----BEGIN ") {
             let (tag, text) = (tag.to_owned(), String::new());
             open = Some(Block { tag, text });

@@ -221,7 +221,7 @@ fn quoted(value: &str) -> String {
 
 /// The value that [`quoted`] wrote.
 fn unquoted(text: &str) -> String {
-    let inside = |quote: char| text.strip_prefix(quote)?.strip_suffix(quote);
+    let inside = |quote: char| text.strip_circumfix(quote, quote);
     if let Some(value) = inside('\'') {
         return value.to_owned();
     }

@@ -21,7 +21,7 @@ pub(crate) enum Unreachable {
 /// The [`Ask`] of commands, which reaches hosts as the inventory says.
 pub(super) fn ask(compiled: &Compiled) -> impl Fn(&str) -> Result<String, String> + Sync {
     let plan = compiled.plans.get(Hosts.name());
-    let ssh = plan.map(remote::ssh_function).unwrap_or_default();
+    let ssh = plan.map_or_default(remote::ssh_function);
     move |line| remote::ask(&format!("{ssh}{line}"))
 }
 

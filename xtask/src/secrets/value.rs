@@ -27,7 +27,7 @@ pub(super) fn variable(
         return Ok(wanted);
     }
     let near = nearest(&wanted, variables.iter().map(String::as_str));
-    let hint = near.map_or_else(String::new, |near| format!("; did you mean `{near}`?"));
+    let hint = near.map_or_default(|near| format!("; did you mean `{near}`?"));
     Err(Failure::Usage(format!(
         "{cluster} has no secret `{name}`{hint}"
     )))

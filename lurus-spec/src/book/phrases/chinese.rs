@@ -124,7 +124,7 @@ pub(in crate::book) const CHINESE: Phrases = Phrases {
     serves_with: |what, at_least, of| format!("{what}：{of} 个中至少 {at_least} 个"),
     goes_on_without: |names| format!("失去 {names} 时继续服务"),
     stopped_by: |hosts, cause, what, [left, of, at_least]| {
-        let stops = cause.map_or_else(String::new, |cause| format!("，导致 {cause} 停止"));
+        let stops = cause.map_or_default(|cause| format!("，导致 {cause} 停止"));
         format!(
             "主机 {} 故障{stops}（{what}：{of} 个中剩 {left} 个，需要 {at_least} 个）",
             hosts.join("、")
@@ -151,9 +151,8 @@ pub(in crate::book) const CHINESE: Phrases = Phrases {
         "RTO（计算值）",
     ],
     copies_on: |backups, hosts, beside| {
-        let beside = beside.map_or_else(String::new, |names| {
-            format!("{names} 也有成员在同一主机上，会同时失去。")
-        });
+        let beside =
+            beside.map_or_default(|names| format!("{names} 也有成员在同一主机上，会同时失去。"));
         format!(
             "**{backups}** 的备份保存在 {hosts} 上。失去这些备份时，失去的是历史，而不是数据：其他主机上的成员仍有最新状态，但在生成新的备份之前，无法恢复到更早的状态。{beside}"
         )
@@ -185,9 +184,9 @@ pub(in crate::book) const CHINESE: Phrases = Phrases {
             check,
         } = step;
         let place = hosts.unwrap_or("集群之外");
-        let needs = needs.map_or_else(String::new, |needs| format!("，在 {needs} 之后"));
-        let tasks = tasks.map_or_else(String::new, |tasks| format!("；随后 {tasks} 必须成功结束"));
-        let check = check.map_or_else(String::new, |check| format!(" — [检查]({check})"));
+        let needs = needs.map_or_default(|needs| format!("，在 {needs} 之后"));
+        let tasks = tasks.map_or_default(|tasks| format!("；随后 {tasks} 必须成功结束"));
+        let check = check.map_or_default(|check| format!(" — [检查]({check})"));
         format!("**{component}**：{place}{needs}{tasks}{check}")
     },
 

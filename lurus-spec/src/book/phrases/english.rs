@@ -134,7 +134,7 @@ pub(in crate::book) const ENGLISH: Phrases = Phrases {
     goes_on_without: |names| format!("keeps running without {names}"),
     stopped_by: |hosts, cause, what, [left, of, at_least]| {
         let plural = if hosts.len() == 1 { "" } else { "s" };
-        let stops = cause.map_or_else(String::new, |cause| format!(", which stops {cause}"));
+        let stops = cause.map_or_default(|cause| format!(", which stops {cause}"));
         let left = match left {
             0 => "none".to_owned(),
             some => some.to_string(),
@@ -165,7 +165,7 @@ pub(in crate::book) const ENGLISH: Phrases = Phrases {
         "RTO, estimated",
     ],
     copies_on: |backups, hosts, beside| {
-        let beside = beside.map_or_else(String::new, |names| {
+        let beside = beside.map_or_default(|names| {
             format!(" Members of {names} run there too, so they are lost at the same time.")
         });
         format!(
@@ -204,11 +204,10 @@ pub(in crate::book) const ENGLISH: Phrases = Phrases {
             || "outside the cluster".to_owned(),
             |hosts| format!("on {hosts}"),
         );
-        let needs = needs.map_or_else(String::new, |needs| format!(", after {needs}"));
-        let tasks = tasks.map_or_else(String::new, |tasks| {
-            format!("; then {tasks} must finish without an error")
-        });
-        let check = check.map_or_else(String::new, |check| format!(" — [check]({check})"));
+        let needs = needs.map_or_default(|needs| format!(", after {needs}"));
+        let tasks =
+            tasks.map_or_default(|tasks| format!("; then {tasks} must finish without an error"));
+        let check = check.map_or_default(|check| format!(" — [check]({check})"));
         format!("**{component}** {place}{needs}{tasks}{check}")
     },
 

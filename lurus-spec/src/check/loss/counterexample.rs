@@ -131,7 +131,7 @@ pub(super) fn stopped<'a>(
         )));
     };
     let service = &route.to.component;
-    let remedy = remedy.map_or(String::new(), |remedy| format!("{remedy}; or "));
+    let remedy = remedy.map_or_default(|remedy| format!("{remedy}; or "));
     let finding = finding.note(format!(
         "a proxy counts as stopped when one of its routes is; \
          `{calls}` would give up the claim for all routes of `{proxy}`"

@@ -367,11 +367,11 @@ fn line(row: &SurvivalRow) -> String {
         .iter()
         .map(|condition| counted(condition, condition.at_least))
         .collect();
-    let stopped_by = row.stopped_by.as_ref().map_or_else(String::new, |stop| {
+    let stopped_by = row.stopped_by.as_ref().map_or_default(|stop| {
         let cause = stop
             .cause
             .as_ref()
-            .map_or_else(String::new, |cause| format!(", {cause}"));
+            .map_or_default(|cause| format!(", {cause}"));
         let broken = counted(&stop.condition, stop.left);
         format!("{}{cause} ({broken})", stop.hosts.join(" "))
     });

@@ -120,7 +120,7 @@ fn opened(one: &Deployed<'_>, all: &[Deployed<'_>], opening: &Ingress, own: &mut
     };
     let first = one.plan.workload(group).and_then(|it| it.members.first());
     let number = first.and_then(|member| member.port(port));
-    let number = number.map_or_else(String::new, |number| number.to_string());
+    let number = number.map_or_default(|number| number.to_string());
     let (what, login) = match endpoint.filter(|_| !one.is_application) {
         // The port of a store changes its name with TLS.
         Some(endpoint) if endpoint.login.is_some() => (endpoint.protocol.to_owned(), ", password"),

@@ -56,7 +56,7 @@ pub(super) fn titled(cluster: &Cluster, record: &Record, found: &Report) -> BTre
     }
     for ((subject, code, setting, verb), findings) in alike {
         let rule = rules.iter().find(|rule| rule.code == code);
-        let setting = setting.map_or_else(String::new, |setting| format!(" for {setting}"));
+        let setting = setting.map_or_default(|setting| format!(" for {setting}"));
         // Nothing tells which of them is the new one.
         let titles = Vec::from_iter(BTreeSet::from_iter(findings.keys().copied())).join("; ");
         for (number, reason) in (1..).zip(findings.into_values()) {

@@ -21,7 +21,7 @@ impl Lowering<'_> {
     ) -> plan::Edge {
         let declaration = absent.get(component);
         let group = declaration.and_then(|declaration| declaration.group(&edge.group));
-        let hosts = group.map(|group| group.hosts()).unwrap_or_default();
+        let hosts = group.map_or_default(|group| group.hosts());
         let hosts = hosts.iter().filter_map(|host| self.site.host(*host));
         let options = declaration.map(|declaration| &declaration.edge_options);
         let served = |name: &ServedName| plan::ServedName {
@@ -41,7 +41,7 @@ impl Lowering<'_> {
             tries: edge.tries,
             drain: edge.drain,
             hsts: edge.hsts,
-            access: options.map(|own| own.access.clone()).unwrap_or_default(),
+            access: options.map_or_default(|own| own.access.clone()),
             origin: origin.clone(),
         }
     }

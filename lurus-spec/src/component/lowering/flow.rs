@@ -179,7 +179,7 @@ pub(crate) fn flows_of(declarations: &Declarations) -> Vec<Flow> {
 fn hosts_of(declarations: &Declarations, group: &Name) -> BTreeSet<HostRef> {
     let mut all = declarations.values();
     let group = all.find_map(|declaration| declaration.group(group));
-    group.map(Group::hosts).unwrap_or_default()
+    group.map_or_default(Group::hosts)
 }
 
 /// The groups and ports that an observer connects to.

@@ -244,7 +244,7 @@ impl Nested for Bucket {
 fn region_in(store: &StoreUrl) -> Option<&str> {
     let (host, _) = parts(store.as_str())?;
     let (_, rest) = host.split_once("s3.")?;
-    let rest = rest.strip_prefix("dualstack.").unwrap_or(rest);
+    let rest = rest.trim_prefix("dualstack.");
     let (region, domain) = rest.split_once('.')?;
     let is_region = ["amazonaws.com", "amazonaws.com.cn"].contains(&domain);
     (is_region && check_region(region).is_ok()).then_some(region)

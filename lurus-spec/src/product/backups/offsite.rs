@@ -197,7 +197,7 @@ impl<'a> Offsite<'a> {
     pub(super) fn operations(&self, lowering: &Lowering<'_>) -> Vec<Procedure> {
         let chinese = include_str!("offsite/runbook.zh.md.hbs");
         let data = self.data(lowering);
-        data.map_or_else(Vec::new, |data| runbook(ENGLISH, chinese, &data))
+        data.map_or_default(|data| runbook(ENGLISH, chinese, &data))
     }
 
     pub(super) fn automate(&self, lowering: &Lowering<'_>, details: &mut Details) {

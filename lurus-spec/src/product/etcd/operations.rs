@@ -17,7 +17,7 @@ pub(super) fn operations(etcd: &Etcd, lowering: &Lowering<'_>) -> Vec<Procedure>
         include_str!("runbook.md.hbs"),
         include_str!("runbook.zh.md.hbs"),
     );
-    data(etcd, lowering).map_or_else(Vec::new, |data| runbook(english, chinese, &data))
+    data(etcd, lowering).map_or_default(|data| runbook(english, chinese, &data))
 }
 
 pub(super) fn automate(etcd: &Etcd, lowering: &Lowering<'_>, details: &mut Details) {

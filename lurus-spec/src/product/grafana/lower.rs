@@ -164,7 +164,7 @@ fn dashboards(grafana: &Grafana, lowering: &Lowering<'_>) -> BTreeMap<String, Bo
     let source = grafana
         .datasource
         .as_ref()
-        .map_or_else(String::new, |set| set.value.name().to_string());
+        .map_or_default(|set| set.value.name().to_string());
     let tag = lowering.site.cluster.as_str();
     let mut files = BTreeMap::new();
     for (component, declaration) in lowering.declarations() {

@@ -187,7 +187,7 @@ fn databases(haproxy: &HaProxy, postgres: &PostgresRef, lowering: &Lowering<'_>)
     let peers = |endpoint: &Endpoint| {
         endpoint
             .group()
-            .map_or_else(Vec::new, |(group, port)| lowering.peers(group, port))
+            .map_or_default(|(group, port)| lowering.peers(group, port))
     };
     let shares = haproxy.shares(databases.connections.unwrap_or(u32::MAX));
     let bind = |port: &'static str| format!("{}:{}", Symbol::OwnBind, Symbol::OwnPort(port.into()));

@@ -670,14 +670,14 @@ fn virtual_host(nginx: &Nginx, host: &VirtualHost, http: &Block, lowering: &Lowe
         login: host
             .login
             .as_ref()
-            .map_or_else(String::new, |set| set.value.to_string()),
+            .map_or_default(|set| set.value.to_string()),
         maintenance_headers: server
             .inner(nginx, &headers::of_maintenance_page(), &[], &[])
             .lines,
         maintenance: host
             .maintenance
             .as_ref()
-            .map_or_else(Vec::new, |set| set.value.parts()),
+            .map_or_default(|set| set.value.parts()),
         directives: server.lines.clone(),
         redirect: redirect.unwrap_or_default(),
         name: host

@@ -137,9 +137,7 @@ fn firing() -> Vec<Text> {
 fn configuration(prometheus: &Prometheus, lowering: &Lowering<'_>, rule_files: Node) -> Node {
     let alerting = prometheus.sends_to(&lowering.site).map(|alertmanager| {
         let entry = lowering.entry(&alertmanager.members());
-        let addresses = entry
-            .map(|(group, port)| lowering.peers(group, port))
-            .unwrap_or_default();
+        let addresses = entry.map_or_default(|(group, port)| lowering.peers(group, port));
         let targets = seq(addresses.iter().map(ToString::to_string));
         let login = entry.and_then(|(group, _)| tokens::basic_auth(group, lowering));
         let members = map([("static_configs", seq([map([("targets", targets)])]))])

@@ -107,7 +107,7 @@ impl Service {
             .flat_map(Value::texts)
             .any(has_token_characters);
         let words = match unfit(&words).or(has_tokens.then_some(PRIVATE)) {
-            Some(why) => refused(&words.first().map(outline).unwrap_or_default(), why),
+            Some(why) => refused(&words.first().map_or_default(outline), why),
             None => Input::Valid(WordList(words)),
         };
         let words = self.meta.accept(option, words, &origin)?;

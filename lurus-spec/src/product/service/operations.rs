@@ -34,7 +34,7 @@ pub(super) fn operations(service: &Service, lowering: &Lowering<'_>) -> Vec<Proc
             return format!("127.0.0.1:{number}");
         }
         let peers = lowering.peers(name, port);
-        peers.first().map(Peer::to_string).unwrap_or_default()
+        peers.first().map_or_default(Peer::to_string)
     };
     let health = service.health(lowering, address, resolve);
     let health = health.map(|health| runbook_words(health.command.iter().map(Text::tokens)));

@@ -35,7 +35,7 @@ pub(super) fn check(rule: &Rule, view: &View<'_>, report: &mut Report) {
                 continue;
             }
             let (name, option) = (&pooler.endpoint.component, pooler.option);
-            let place = host.map_or_else(String::new, |host| format!(" on {host}"));
+            let place = host.map_or_default(|host| format!(" on {host}"));
             let mut finding = rule.error(format!(
                 "pools{place} open {sum} connections to `{database}`, but `{name}` serves {served} at a time"
             ));

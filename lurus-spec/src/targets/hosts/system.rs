@@ -87,7 +87,7 @@ pub(super) fn start(plan: &Plan) -> Option<BookStep> {
         return None;
     }
     let script = format!("{}/{}", Hosts::folder(plan), rollout::SCRIPT);
-    let names = names::arguments(plan).map_or_else(String::new, |arguments| {
+    let names = names::arguments(plan).map_or_default(|arguments| {
         format!("  ssh \"$host\" sudo sh {script} {arguments} || break\n")
     });
     Some(BookStep::new(

@@ -62,7 +62,7 @@ fn stateful_set(plan: &Plan, template: &Template<'_>) -> Node {
 fn first(plan: &Plan, template: &Template<'_>) -> Node {
     let workload = template.workload;
     let name = template.part.members(workload).first();
-    let name = name.map_or_else(String::new, |member| pod(workload, member));
+    let name = name.map_or_default(|member| pod(workload, member));
     let spec = map([("replicas", Node::Int(1))])
         // `Recreate` stops the old pod before the new one starts: two must never run at the same time.
         .with("strategy", map([("type", "Recreate")]))

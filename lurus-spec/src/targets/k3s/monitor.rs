@@ -145,5 +145,5 @@ fn near(workload: &Workload, asked: &Member) -> String {
     let mut members = workload.members.iter();
     let beside = members.find(|member| member.host == asked.host);
     let asks = beside.or_else(|| workload.members.first());
-    asks.map_or_else(String::new, |member| pod(workload, member))
+    asks.map_or_default(|member| pod(workload, member))
 }

@@ -61,7 +61,7 @@ impl K3s {
 
     /// The release of K3S, as it names itself.
     pub fn release(plan: &Plan) -> String {
-        Release::of(plan).map_or_else(String::new, |Release(release)| release)
+        Release::of(plan).map_or_default(|Release(release)| release)
     }
 
     /// The file with the credentials of this cluster's Kubernetes, from the root of the repository.

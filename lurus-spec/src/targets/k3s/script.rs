@@ -48,7 +48,7 @@ pub(super) fn scripts(plan: &Plan) -> Vec<(&'static str, String)> {
         mark: identity.mark("stopped"),
         variable: format!("{}{OWN_NAME}", identity.reserved()),
         eraser: address::chosen_class(plan)
-            .map_or_else(String::new, |_| super::entrance::shell(plan).to_string()),
+            .map_or_default(|_| super::entrance::shell(plan).to_string()),
     };
     let mut templates = vec![(PATH, TEMPLATE)];
     if plan.workloads.iter().any(|own| is_deployment(plan, own)) {

@@ -119,7 +119,7 @@ pub(super) fn start(plan: &Plan) -> Vec<BookStep> {
             Some(format!("-l 'app.kubernetes.io/name in ({names})'"))
         }
     };
-    let tasks = which.map_or_else(String::new, |which| {
+    let tasks = which.map_or_default(|which| {
         format!("\nkubectl -n {space} wait --for=condition=Complete --timeout=15m job {which}")
     });
     steps.push(BookStep::new(

@@ -55,9 +55,7 @@ fn what_is_written_into_memory_leaves_room_for_the_program() {
 fn waiting_for_members_fails_without_an_answer() {
     let line = Hosts::ready(&plan(&writers(), "hosts"), "HOST");
     // As the shell of a host runs it, with an engine that answers as it is told.
-    let script = line
-        .strip_prefix("ssh HOST '")
-        .and_then(|line| line.strip_suffix('\''));
+    let script = line.strip_circumfix("ssh HOST '", '\'');
     assert!(
         script.unwrap().starts_with("while s=$(sudo docker compose"),
         "{line}"

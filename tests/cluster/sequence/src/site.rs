@@ -156,7 +156,7 @@ impl Site {
         let ended = self.shell(line).output()?;
         Ok(Outcome {
             line: line.to_owned(),
-            text: String::from_utf8_lossy(&ended.stdout).into_owned(),
+            text: String::from_utf8_lossy_owned(ended.stdout),
             code: ended.status.code(),
         })
     }

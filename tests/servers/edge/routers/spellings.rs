@@ -43,7 +43,7 @@ fn decoded(path: &str) -> String {
         bytes.push(code.unwrap_or(byte));
         at += if code.is_some() { 3 } else { 1 };
     }
-    String::from_utf8_lossy(&bytes).into_owned()
+    String::from_utf8_lossy_owned(bytes)
 }
 
 fn each_segment(path: &str, change: fn(&str) -> &str) -> String {
@@ -82,7 +82,7 @@ pub(super) fn readings(target: &str) -> BTreeSet<String> {
         |path| path.replace('\t', ""),
         |path| path.to_uppercase().to_lowercase(),
         |path| path.split(['?', '#']).next().unwrap().to_owned(),
-        |path| path.strip_suffix(".json").unwrap_or(path).to_owned(),
+        |path| path.trim_suffix(".json").to_owned(),
         |path| each_segment(path, |one| one.split(';').next().unwrap().trim_end()),
     ];
     let path = target.split('?').next().unwrap();

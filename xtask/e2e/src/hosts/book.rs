@@ -55,7 +55,7 @@ impl SshShell {
         command.args(["-c", line]);
         command.env("PATH", format!("{}:{path}", self.tools));
         let output = process::output(line, line, command, LINE).await?;
-        let mut printed = String::from_utf8_lossy(&output.stdout).into_owned();
+        let mut printed = String::from_utf8_lossy_owned(output.stdout);
         if !output.status.success() {
             printed += &String::from_utf8_lossy(&output.stderr);
         }

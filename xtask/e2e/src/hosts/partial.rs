@@ -61,8 +61,7 @@ impl Field {
     ) -> Result<Option<[String; 7]>> {
         let step = failure
             .to_possible_value()
-            .map(|value| value.get_name().to_owned())
-            .unwrap_or_default();
+            .map_or_default(|value| value.get_name().to_owned());
         let Some(injection) = self.injection(failure).await? else {
             self.score
                 .leave_out(&step, "the cluster has nothing that it applies to");
@@ -145,7 +144,7 @@ impl Field {
                 .max()
                 .map(|(pause, store)| format!("{} ({store})", show(pause)))
                 .unwrap_or_default(),
-            refused.max().map(show).unwrap_or_default(),
+            refused.max().map_or_default(show),
             self.lost().saturating_sub(lost_before).to_string(),
             requests
                 .iter()

@@ -144,7 +144,7 @@ impl Consents {
             let Term::Effect(text) = term else {
                 return None;
             };
-            let text = text.strip_prefix("hosts/")?.strip_suffix(" any more")?;
+            let text = text.strip_circumfix("hosts/", " any more")?;
             text.split_once(": nothing uses volume ")
         })
     }

@@ -280,10 +280,7 @@ fn services(text: &str) -> BTreeMap<Option<&str>, String> {
             (is_in_services, service) = (line == "services:\n", None);
             part = parts.entry(None).or_default();
         }
-        match line
-            .strip_prefix("  ")
-            .and_then(|key| key.strip_suffix(":\n"))
-        {
+        match line.strip_circumfix("  ", ":\n") {
             Some(name) if is_in_services => {
                 service = Some(name);
                 part = parts.entry(service).or_default();

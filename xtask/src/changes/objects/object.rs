@@ -183,7 +183,7 @@ impl fmt::Display for Object<'_> {
 /// The command that deletes objects of one namespace.
 pub(super) fn delete(objects: &[&Object<'_>]) -> String {
     let space = objects.first().and_then(|first| first.space());
-    let space = space.map_or_else(String::new, |space| format!(" -n {space}"));
+    let space = space.map_or_default(|space| format!(" -n {space}"));
     let names = objects.iter();
     let names =
         names.map(|object| format!(" {}/{}", object.kind.to_ascii_lowercase(), object.name));

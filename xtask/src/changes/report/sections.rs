@@ -295,7 +295,7 @@ impl Words {
             _ => change.said_of(""),
         };
         let note = change.instead.as_ref();
-        let effect = note.map_or_else(String::new, |note| format!("; {note}"));
+        let effect = note.map_or_default(|note| format!("; {note}"));
         let kind = match change.subject {
             Subject::Cluster if is_lurus_version(change) => "Lurus",
             Subject::Cluster => "cluster",

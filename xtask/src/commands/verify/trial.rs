@@ -50,7 +50,7 @@ fn watch(
     until: Option<&str>,
     words: &Utf8Path,
 ) -> Result<Option<End>, std::io::Error> {
-    let read = || fs::read(words).map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
+    let read = || fs::read(words).map(|bytes| String::from_utf8_lossy_owned(bytes));
     let start = Instant::now();
     while start.elapsed() < LIMIT {
         if let Some(until) = until

@@ -201,7 +201,7 @@ impl<'c> Cluster<'c> {
             Then::Describe => Some(typed("describe", pod)),
         };
         let host = pod["spec"]["nodeName"].as_str();
-        let on = host.map_or_else(String::new, |host| format!(" on {host}"));
+        let on = host.map_or_default(|host| format!(" on {host}"));
         Some(Finding {
             subject: None,
             kind: Kind::NotReady,
@@ -526,7 +526,7 @@ fn path(object: &Value) -> String {
 /// The line that does this to an object.
 fn typed(verb: &str, object: &Value) -> String {
     let space = object["metadata"]["namespace"].as_str();
-    let space = space.map_or_else(String::new, |space| format!(" -n {space}"));
+    let space = space.map_or_default(|space| format!(" -n {space}"));
     format!("kubectl{space} {verb} {}", path(object))
 }
 

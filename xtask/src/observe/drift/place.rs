@@ -156,7 +156,7 @@ impl Place<'_> {
             .map(|(name, how)| (*name, how.as_str()))
             .partition(|(_, how)| !AT_WORK.contains(how));
         let stopped: Vec<&str> = stopped.into_iter().map(|(name, _)| name).collect();
-        let digests = services.map(digests).unwrap_or_default();
+        let digests = services.map_or_default(digests);
         // A member that is new is not in the older files of a host.
         let has_files = stopped.iter().all(|name| digests.contains_key(name));
         let start = match files {
@@ -211,7 +211,7 @@ impl Place<'_> {
         if let Err(why) = services {
             let why = last_line(why).unwrap_or_default();
             let says = format!("compose cannot read the files{on}: {why}");
-            let types = self.host.map(|_| rollout(plan)).unwrap_or_default();
+            let types = self.host.map_or_default(|_| rollout(plan));
             findings.push(finding(Kind::Differs, says, types));
         }
         let (mut older, mut others) = (Vec::new(), Vec::new());

@@ -124,7 +124,7 @@ impl Nodes<'_> {
                 lines.extend(ready_again(survey, host));
             }
             lines.push(settings.line(plan, host));
-            let purpose = due.map(|due| format!(" {due}")).unwrap_or_default();
+            let purpose = due.map_or_default(|due| format!(" {due}"));
             let action = match joins {
                 true => Action::InstallK3s(host.to_string(), release.to_string()),
                 false => Action::RestartK3s(host.to_string(), release.to_string(), purpose),

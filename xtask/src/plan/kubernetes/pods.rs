@@ -428,7 +428,7 @@ impl<'p> Pods<'p> {
     fn impact(&self, group: &Workload) -> Impact {
         let path = TreePath::new(&format!("{}/k3s/{}", self.compiled.name, manifest(group)));
         let file = path.ok().and_then(|path| self.compiled.tree.get(&path));
-        file.map(|file| file.impact.clone()).unwrap_or_default()
+        file.map_or_default(|file| file.impact.clone())
     }
 }
 

@@ -59,9 +59,8 @@ pub(super) fn changes<'p>(
         let runs_with = written.get(&name).or(has_begun.map(|old| &old.value));
         if let Some(why) = obstacle(plan, secret) {
             if is_named || runs_with.is_some() {
-                let back = runs_with.map_or_else(String::new, |_| {
-                    format!(" Put the old value back into {store}.")
-                });
+                let back =
+                    runs_with.map_or_default(|_| format!(" Put the old value back into {store}."));
                 return Err(Failure::Machine(format!(
                     "{name} cannot be rotated. {why}{back}"
                 )));

@@ -56,7 +56,7 @@ fn printed_by(line: &str) -> Result<String, Failure> {
     shell.stdin(Stdio::inherit()).stderr(Stdio::inherit());
     let output = shell.args(["-c", line]).output()?;
     match output.status.success() {
-        true => Ok(String::from_utf8_lossy(&output.stdout).into_owned()),
+        true => Ok(String::from_utf8_lossy_owned(output.stdout)),
         false => Err(Failure::Machine(format!(
             "the command in {COMMAND} failed ({}): sign in to your password manager, and try again",
             output.status

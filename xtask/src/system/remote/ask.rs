@@ -85,7 +85,7 @@ fn run(line: &str, longest: Duration) -> io::Result<(Option<ExitStatus>, String,
         let mut bytes = Vec::new();
         file.rewind()?;
         file.read_to_end(&mut bytes)?;
-        io::Result::Ok(String::from_utf8_lossy(&bytes).into_owned())
+        io::Result::Ok(String::from_utf8_lossy_owned(bytes))
     };
     Ok((status, read(&mut out)?, read(&mut error)?))
 }

@@ -83,7 +83,7 @@ pub(super) fn read(file: &RuleFile) -> WrittenRules {
                 reader.mistakes.push(finding);
             }
             // A file with only comments has no rules yet.
-            document.root.map_or(Vec::new(), |root| reader.file(&root))
+            document.root.map_or_default(|root| reader.file(&root))
         }
         Err(mistake) => {
             let why = format!("{} is not valid YAML: {}", file.path, mistake.why);
@@ -220,7 +220,7 @@ impl Reader<'_> {
             number
         });
         let rules = table.find("rules");
-        let rules = rules.map_or(Vec::new(), |rules| self.list(rules, "`rules`"));
+        let rules = rules.map_or_default(|rules| self.list(rules, "`rules`"));
         let rules = rules
             .into_iter()
             .filter_map(|rule| self.rule(rule))

@@ -560,7 +560,7 @@ fn is_part(c: char) -> bool {
 
 /// The length of the number that a text begins with.
 fn number(text: &str) -> Option<usize> {
-    let unsigned = text.strip_prefix(['+', '-']).unwrap_or(text);
+    let unsigned = text.trim_prefix(['+', '-']);
     let mut before = ' ';
     let length = unsigned.find(|c: char| {
         let is_sign = matches!(c, '+' | '-') && matches!(before, 'e' | 'E');

@@ -199,7 +199,7 @@ fn bypasses(view: &View<'_>, report: &mut Report) {
         for written in Written::all(nginx) {
             let has_login = written.hosts().iter().any(|host| host.login.is_some())
                 || written.route.is_some_and(|route| route.login.is_some());
-            let denied = written.host.map(denied_by).unwrap_or_default();
+            let denied = written.host.map_or_default(denied_by);
             // On a route, this says in Nginx's words what `.public()` says.
             if written.route.is_some() && written.statement.words == ["auth_basic", "off"] {
                 continue;

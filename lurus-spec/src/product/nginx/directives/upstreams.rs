@@ -84,7 +84,7 @@ fn server<'a>(directive: &str, address: &'a str) -> Option<&'a str> {
     const PASSING: [&str; 6] = ["fastcgi", "grpc", "memcached", "proxy", "scgi", "uwsgi"];
     let module = directive.strip_suffix("_pass")?;
     let rest = address.split_once("://").map_or(address, |(_, rest)| rest);
-    let rest = rest.strip_suffix("$request_uri").unwrap_or(rest);
+    let rest = rest.trim_suffix("$request_uri");
     let server = rest.split(['/', '?']).next()?;
     (PASSING.contains(&module) && !server.is_empty() && !server.contains(['$', '[']))
         .then_some(server)

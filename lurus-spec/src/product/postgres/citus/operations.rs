@@ -24,8 +24,7 @@ const CHINESE: &str = concat!(
 );
 
 pub(super) fn operations(citus: &Citus, lowering: &Lowering<'_>) -> Vec<Procedure> {
-    let mut all =
-        data(citus, lowering).map_or_else(Vec::new, |data| runbook(ENGLISH, CHINESE, &data));
+    let mut all = data(citus, lowering).map_or_default(|data| runbook(ENGLISH, CHINESE, &data));
     let groups = Vec::from_iter(citus.numbers().map(|number| citus.group(number)));
     all.extend(timelines::operations(
         &citus.meta.name.value,

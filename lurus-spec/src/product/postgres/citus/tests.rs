@@ -59,7 +59,7 @@ fn groups_are_spread_and_members_of_one_are_apart() {
         .flat_map(|workload| &workload.members)
         .map(|member| {
             let port = member.port("sql");
-            let port = port.map_or_else(String::new, |port| format!(" {port}"));
+            let port = port.map_or_default(|port| format!(" {port}"));
             format!("{} {}{port}", member.name, member.host)
         })
         .collect();

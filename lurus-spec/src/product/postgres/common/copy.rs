@@ -15,7 +15,7 @@ pub(in crate::product) fn operations(
     lowering: &Lowering<'_>,
 ) -> Vec<Procedure> {
     let chinese = include_str!("copy.zh.md.hbs");
-    data(name, scripts, lowering).map_or_else(Vec::new, |data| runbook(ENGLISH, chinese, &data))
+    data(name, scripts, lowering).map_or_default(|data| runbook(ENGLISH, chinese, &data))
 }
 
 pub(in crate::product) fn automate(

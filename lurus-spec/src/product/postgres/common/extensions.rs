@@ -205,7 +205,7 @@ pub(in crate::product) fn source(extension: &str) -> Option<Source> {
 /// Where a library is from that the server loads when it starts; `None` if it is not known here. Most have the name of their extension.
 pub(in crate::product) fn source_of_library(library: &str) -> Option<Source> {
     let name = library.trim_matches('"');
-    match name.strip_prefix("$libdir/").unwrap_or(name) {
+    match name.trim_prefix("$libdir/") {
         "pg_partman_bgw" => source("pg_partman"),
         name if ALONE.contains(&name) => Some(Source::Included),
         name => source(name),

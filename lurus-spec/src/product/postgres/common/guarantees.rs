@@ -30,7 +30,7 @@ pub(in crate::product) fn describe(
     let value = |name: &str| {
         let mut all = server.parameters.iter().map(|set| &set.value);
         let found = all.rfind(|parameter| parameter.name.as_str().eq_ignore_ascii_case(name));
-        found.map_or_else(String::new, |it| it.value.to_string().to_lowercase())
+        found.map_or_default(|it| it.value.to_string().to_lowercase())
     };
     // PostgreSQL takes any unambiguous prefix of a Boolean.
     let is_off =

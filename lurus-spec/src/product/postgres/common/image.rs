@@ -137,7 +137,7 @@ pub(in crate::product::postgres) fn after(image: &Image, mark: &str) -> Option<u
 pub(in crate::product) fn installed(meta: &Meta, base: &Base, site: &Site<'_>) -> Vec<u64> {
     let own = meta.image.as_ref().map(|set| set.value.name());
     let pin = site.inventory.image(own.unwrap_or(base.built));
-    pin.map(|pin| pin.image.version()).unwrap_or_default()
+    pin.map_or_default(|pin| pin.image.version())
 }
 
 /// The text in the tag of an image before its release of pgBackRest.

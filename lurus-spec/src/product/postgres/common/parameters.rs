@@ -203,9 +203,7 @@ impl Parameter {
         if value.contains(['\n', '\r', '\0']) {
             return Err("the value has more than one line: write it in one".to_owned());
         }
-        let quoted = value
-            .strip_prefix('\'')
-            .and_then(|rest| rest.strip_suffix('\''));
+        let quoted = value.strip_circumfix('\'', '\'');
         if let Some(bare) = quoted.filter(|bare| !bare.contains('\'')) {
             return Err(format!(
                 "the quotes would be a part of the value: write `{bare}`"

@@ -189,7 +189,7 @@ struct Told {
 
 /// The words of a command that name the part of a group.
 fn of_group(share: Option<&Share<'_>>) -> String {
-    share.map_or_else(String::new, |share| format!(" --group {}", share.number))
+    share.map_or_default(|share| format!(" --group {}", share.number))
 }
 
 /// The command that changes a setting in the store, up to the setting.

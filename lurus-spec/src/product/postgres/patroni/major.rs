@@ -115,7 +115,7 @@ pub(super) fn operations(patroni: &Patroni, lowering: &Lowering<'_>) -> Vec<Proc
         include_str!("major/runbook.md.hbs"),
         include_str!("major/runbook.zh.md.hbs"),
     );
-    data(patroni, lowering).map_or_else(Vec::new, |data| runbook(english, chinese, &data))
+    data(patroni, lowering).map_or_default(|data| runbook(english, chinese, &data))
 }
 
 pub(super) fn automate(patroni: &Patroni, lowering: &Lowering<'_>, details: &mut Details) {

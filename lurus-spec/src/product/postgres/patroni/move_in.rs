@@ -301,7 +301,7 @@ fn clients(server: &Name, database: &str, lowering: &Lowering<'_>) -> Vec<Name> 
 /// The procedures of all moves; none without one.
 pub(super) fn operations(patroni: &Patroni, lowering: &Lowering<'_>) -> Vec<Procedure> {
     let chinese = include_str!("move_in/runbook.zh.md.hbs");
-    data(patroni, lowering).map_or_else(Vec::new, |data| runbook(RUNBOOK, chinese, &data))
+    data(patroni, lowering).map_or_default(|data| runbook(RUNBOOK, chinese, &data))
 }
 
 /// The steps of `cargo xtask move`.

@@ -27,7 +27,7 @@ fn check_address(text: &str) -> Result<(), LiteralError> {
 }
 
 fn read(text: &str) -> Option<(Whereabouts, Port)> {
-    let text = text.strip_prefix(PLAINTEXT).unwrap_or(text);
+    let text = text.trim_prefix(PLAINTEXT);
     let (host, port) = text.rsplit_once(':')?;
     // A network is no address.
     let host = Some(host).filter(|host| !host.contains('/'))?;

@@ -16,7 +16,7 @@ pub(in crate::product::postgres) fn operations(
     lowering: &Lowering<'_>,
 ) -> Vec<Procedure> {
     let chinese = include_str!("timelines.zh.md.hbs");
-    data(name, groups, lowering).map_or_else(Vec::new, |data| runbook(ENGLISH, chinese, &data))
+    data(name, groups, lowering).map_or_default(|data| runbook(ENGLISH, chinese, &data))
 }
 
 pub(in crate::product::postgres) fn automate(
