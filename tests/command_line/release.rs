@@ -41,7 +41,7 @@ fn a_release_on_three_hosts_makes_at_most_30_calls_in_sequence() {
     let root = rig.0.root.path();
     let waiting = root.join("waiting");
     fs::create_dir(&waiting).unwrap();
-    let (mut rounds, mut log) = (0, String::new());
+    let mut rounds = 0;
     let status = rig.with(&flags("outdated", "web-1 web-2 web-3"), || {
         let output = File::create(root.join("said")).unwrap();
         let mut command = rig.inside(rig.0.command("rollout shop --yes"));
@@ -51,7 +51,7 @@ fn a_release_on_three_hosts_makes_at_most_30_calls_in_sequence() {
             if let Some(status) = child.try_wait().unwrap() {
                 return status;
             }
-            sleep(Duration::from_millis(5));
+            sleep(Duration::from_millis(25));
             let look = || Some((entries(&waiting), sleepers(child.id())?));
             if !entries(&waiting).is_empty()
                 && let Some(first) = look()
@@ -61,7 +61,6 @@ fn a_release_on_three_hosts_makes_at_most_30_calls_in_sequence() {
                 for call in first.0 {
                     fs::write(&call, "\n").unwrap();
                     fs::remove_file(&call).unwrap();
-                    log += &format!("{rounds} {}\n", call.file_name().unwrap().display());
                 }
             }
         }
@@ -78,6 +77,5 @@ fn a_release_on_three_hosts_makes_at_most_30_calls_in_sequence() {
     }
     assert!(calls.matches("promtool").count() >= 3, "{calls}");
     assert_eq!(rig.0.read("../polls.node-3").lines().count(), 3);
-    println!("{rounds} rounds:\n{log}");
-    assert!(rounds <= 30);
+    assert!(rounds <= 30, "{rounds} in sequence:\n{calls}");
 }

@@ -84,7 +84,7 @@ case ${0##*/} in
         shift
         [ ! -e "$RIG/down.$HOST" ] || { echo "No route to host" >&2 && exit 255; }
         if [ -d "$RIG/waiting" ]; then
-            printf '%s\n' "$$ $HOST $*" >>"$RIG/calls"
+            printf '%s\n' "$HOST $*" >>"$RIG/calls"
             mkfifo "$RIG/waiting/$$" && read -r _ <"$RIG/waiting/$$"
         fi
         inside() { sed "s|/opt/lurus|$RIG/$HOST|g"; }
@@ -98,7 +98,7 @@ case ${0##*/} in
             # The host's script would set up this machine.
             *'sh -s on-host') inside | sed 's|sh [^ ]*/rollout\.sh|true|g' | sh -c "$line" ;;
             *' tar -'*) sh -c "$(printf %s "$line" | sed 's|; sh [^ ]*/rollout\.sh|; :|')" ;;
-            *rollout.sh* | *'sh -s'*) ;;
+            *rollout.sh* | */migrate-web.sh* | *'sh -s'*) ;;
             *) exec sh -c "$line" ;;
         esac
         ;;

@@ -128,11 +128,18 @@ fn an_instance_is_drained_for_every_reason_and_only_a_release_is_rolled_back() {
             let batch = stages.iter().take_while(|stage| !stage.is_read_only());
             let steps = Vec::from_iter(batch.flat_map(|stage| &stage.steps));
             let lines = Vec::from_iter(steps.iter().flat_map(|step| &step.lines));
-            let at = |word: &str| lines.iter().position(|line| line.contains(word)).unwrap();
+            let at = |word: &str| {
+                let found = lines.iter().position(|line| line.contains(word));
+                found.unwrap_or_else(|| panic!("no `{word}` in {lines:#?}"))
+            };
             // Behind Caddy, which needs a moment to see it again.
             assert!(at(" drain ") < at("/proc/net/tcp"), "{lines:#?}");
             assert!(lines[at(" drain ")].contains(" 0 caddy-1"), "{lines:#?}");
-            assert!(at("/proc/net/tcp") < at(" gateway-2"), "{lines:#?}");
+            let restart = match reason {
+                Reason::Certificates => " restart gateway-1",
+                _ => " up -d ",
+            };
+            assert!(at("/proc/net/tcp") < at(restart), "{lines:#?}");
             assert_eq!(at(" enable "), lines.len() - 1, "{lines:#?}");
             assert!(lines[at(" enable ")].contains(" 6 caddy-1"), "{lines:#?}");
             let is_undone = matches!(on, On::Hosts) && reason == Reason::Changed;

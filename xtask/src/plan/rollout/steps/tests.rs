@@ -152,17 +152,25 @@ fn in_order(stages: &[Stage], texts: &[&str]) {
 #[test]
 fn an_instance_passes_its_readiness_check_before_the_next_is_replaced() {
     let running = ["billing-1", "billing-2", "billing-3"];
-    let asked = "serves 7 lurus-minimal node-1 billing-1 'answer GET /readyz'";
+    let asked = [
+        "serves 7 lurus-minimal node-1 billing-1",
+        "answer GET /readyz",
+    ];
     let mut case = Case::default();
     let stages = staged("billing", &running, &case);
     in_order(
         &stages,
-        &["--no-deps billing-1", asked, "--no-deps billing-2"],
+        &[
+            "--no-deps billing-1",
+            asked[0],
+            asked[1],
+            "--no-deps billing-2",
+        ],
     );
     // Whoever repeats a rollout that has stopped at the first instance does not get past it.
     case.resumed = &["billing-1"];
     let stages = staged("billing", &running, &case);
-    in_order(&stages, &[asked, "--no-deps billing-2"]);
+    in_order(&stages, &[asked[0], asked[1], "--no-deps billing-2"]);
 }
 
 #[test]
