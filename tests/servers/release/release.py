@@ -174,7 +174,7 @@ def inside(plan, prefix):
             site.start(instance, warm_up=0)
         for proxy in plan["proxies"]:
             mounts = [f"--volume={Path(source).resolve()}:{target}:ro" for source, target in proxy["mounts"].items()]
-            limits = ["--read-only", "--tmpfs=/tmp:exec", "--cap-drop=ALL", f"--user={proxy['user']}"]
+            limits = ["--read-only", "--tmpfs=/tmp:exec", "--tmpfs=/var/tmp", "--cap-drop=ALL", f"--user={proxy['user']}"]
             variables = ["--env=XDG_CONFIG_HOME=/tmp", "--env=XDG_DATA_HOME=/tmp"]
             place = [f"--name={prefix}-{proxy['name']}", f"--label={prefix}", f"--network=container:{prefix}"]
             run("docker", "run", "--detach", *place, *limits, *mounts, *variables, proxy["image"], *proxy["command"])
