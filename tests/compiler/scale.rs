@@ -43,7 +43,7 @@ fn on_hosts(hosts: u16) -> Compiled {
     compiled(&shop(hosts).without_target("local"))
 }
 
-pub(super) fn edited<C: Component + Clone>(mut cluster: Cluster, edit: impl Fn(C) -> C) -> Cluster {
+pub(crate) fn edited<C: Component + Clone>(mut cluster: Cluster, edit: impl Fn(C) -> C) -> Cluster {
     for component in &mut cluster.components {
         if let Some(own) = (&**component as &dyn Any).downcast_ref::<C>() {
             *component = Box::new(edit(own.clone()));

@@ -110,7 +110,7 @@ pub(crate) fn cluster() -> Cluster {
         .deny("/_synapse/admin");
     let certificate = Certificate::new("shop").covers(DOMAIN);
     let edge = Nginx::new("edge").on(on).certificate(certificate);
-    cluster.add(edge.buffer_on_disk().max_body("50MiB").serves(site));
+    cluster.add(edge.max_body("50MiB").serves(site));
     cluster
 }
 

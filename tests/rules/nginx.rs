@@ -102,6 +102,7 @@ pub(crate) fn l1236() -> Cluster {
     cluster.add(
         Nginx::new("nginx")
             .on(NODES)
+            .buffer_in_memory()
             .memory("512MiB")
             .max_body("1GiB")
             .certificate(edge::certificate())
@@ -249,9 +250,10 @@ pub(crate) fn l1260() -> Cluster {
 
 /// A large access log in memory, and one on the container's output.
 pub(crate) fn l1261() -> Cluster {
-    serving(Nginx::new("nginx").access_log("1GiB"), |host| {
-        host.directive("access_log /dev/stdout;")
-    })
+    serving(
+        Nginx::new("nginx").buffer_in_memory().access_log("1GiB"),
+        |host| host.directive("access_log /dev/stdout;"),
+    )
 }
 
 /// A list without its end, one in the wrong order, and a password file that the container lacks.

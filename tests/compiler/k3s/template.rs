@@ -11,11 +11,13 @@ use lurus_spec::targets::k3s::objects;
 use serde_json::Value as Json;
 
 use crate::compiled::{SAMPLE, SHOP, codes, compiled, read};
+use crate::compiler::scale::edited;
 
-/// Production and staging.
+/// Production and staging, with compression.
 static BOTH: LazyLock<Vec<Compiled>> = LazyLock::new(|| {
     let clusters = shop::clusters().into_iter();
     clusters
+        .map(|own| edited(own, Nginx::compress))
         .map(|own| compiled(&own.target("k3s").storage_class("local-path")))
         .collect()
 });

@@ -94,10 +94,10 @@ fn nginx_serves_through_crashes_and_failed_checks_while_nobody_reads_its_output(
         ["502"]
     );
     assert_serves(&network);
-    eventually(|| shell(&edge, "ls /tmp").contains("access-old.log"));
-    eventually(|| access_log(&edge, "/tmp/access.log", "").contains("POST /upload"));
+    eventually(|| shell(&edge, "ls /var/tmp").contains("access-old.log"));
+    eventually(|| access_log(&edge, "/var/tmp/access.log", "").contains("POST /upload"));
     assert_eq!(
-        access_log(&edge, "/tmp/access.log", "2099-01-01T00:00:00"),
+        access_log(&edge, "/var/tmp/access.log", "2099-01-01T00:00:00"),
         ""
     );
 

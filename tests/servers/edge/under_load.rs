@@ -70,7 +70,7 @@ fn slow_clients_hold_no_worker_of_gunicorn() {
 #[test]
 #[ignore = "needs root, Docker, Gunicorn and Django; `.ci/run edge` has them"]
 fn responses_are_no_longer_buffered_before_the_memory_for_them_is_full() {
-    let (network, edge) = before_gunicorn(|edge| edge);
+    let (network, edge) = before_gunicorn(Nginx::buffer_in_memory);
     output(&mut clients(&network, "crowd"));
     let log = log(&edge);
     assert!(

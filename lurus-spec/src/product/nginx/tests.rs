@@ -346,7 +346,7 @@ fn memory_follows_from_the_largest_body() {
     let limits = |change: fn(Nginx) -> Nginx| {
         let cluster = edge(|api, _| {
             let route = Route::new("/", api.http()).streaming();
-            change(nginx()).serves(VirtualHost::new("api.lurus.cn").with(route))
+            change(nginx().buffer_in_memory()).serves(VirtualHost::new("api.lurus.cn").with(route))
         });
         let plan = plan(&cluster, "hosts");
         let workload = plan.workload(&checked("nginx")).unwrap();
@@ -368,7 +368,11 @@ fn memory_follows_from_the_largest_body() {
 
 #[test]
 fn bodies_that_are_only_passed_through_need_no_memory() {
-    let cluster = edge(|api, _| serving("api.lurus.cn", api.http()).max_body("10GiB"));
+    let cluster = edge(|api, _| {
+        serving("api.lurus.cn", api.http())
+            .buffer_in_memory()
+            .max_body("10GiB")
+    });
     let plan = plan(&cluster, "hosts");
     let memory = plan.workload(&checked("nginx")).unwrap().resources.memory;
     assert_eq!(memory.to_string(), "512MiB");

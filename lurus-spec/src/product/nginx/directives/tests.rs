@@ -17,6 +17,7 @@ fn site(place: &str, directive: &str) -> Cluster {
         .header("X-Frame-Options", "DENY");
     let mut edge = Nginx::new("edge")
         .on([NODES[0]])
+        .buffer_in_memory()
         .acme(Certificate::new("web").covers("lurus.cn"))
         .directive("allow 198.51.100.0/24; deny all;");
     match place {
