@@ -33,7 +33,9 @@ fn the_template_repeats_no_default() {
         assert!(cluster.without_connection_files.is_none());
         for component in &cluster.components {
             let manual = component.manual();
-            for set in component.settings() {
+            // Without `.data(…)` of the backups, the RTO is that of full volumes.
+            let settings = component.settings().into_iter();
+            for set in settings.filter(|set| set.option != "data") {
                 let option = manual.all_options().find(|it| it.name == set.option);
                 let default = option.and_then(|option| option.default);
                 assert_ne!(default, Some(set.value.as_str()), "{set:?}");

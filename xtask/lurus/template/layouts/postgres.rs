@@ -44,13 +44,13 @@ pub fn system(mut cluster: Cluster, hosts: &[HostRef], clients: &'static str) ->
     let node_exporter = cluster.add(NodeExporter::new("node-exporter").on(hosts));
 
     if cluster.disposable.is_none() {
-        // Two weeks of point-in-time recovery. Above 1GiB of data, give its size with `.data(…)`.
         let backups = cluster.add(
             Backups::new("backups")
                 .on(hosts.take(3).last())
-                .of(&pg)
+                .of(&pg) // With two weeks of point-in-time recovery.
                 // A copy that outlives the servers, which a single server needs:
                 // .offsite(Bucket::new("https://s3.example.com", "shop-offsite"))
+                .data("1GiB") // How much your stores hold. The time of a restore follows from it.
                 .disk("30GiB")
                 .passphrase_stored("the password manager of the team"),
         );
