@@ -17,7 +17,7 @@ pub enum Dialect {
     /// Everything after the `=` is the value, as in a cluster's `.env`, where people paste secrets.
     Verbatim,
     /// With `export`, quotes, comments and `$$`. Lines with escapes are refused: releases of Compose read them differently.
-    Compose,
+    Quoted,
 }
 
 /// The variables of an env file, each after its line number; `None` for a line that sets none.
@@ -30,7 +30,7 @@ pub fn variables(
             Dialect::Verbatim => line
                 .split_once('=')
                 .map(|(name, value)| (name, value.to_owned())),
-            Dialect::Compose => compose_variable(line.trim()),
+            Dialect::Quoted => compose_variable(line.trim()),
         };
         (number, variable)
     })
@@ -71,7 +71,7 @@ mod tests {
         ];
         assert_eq!(read(Dialect::Verbatim), verbatim);
         assert_eq!(
-            read(Dialect::Compose),
+            read(Dialect::Quoted),
             [(1, set("A", "a")), (4, set("B", "$")), (5, None)]
         );
     }

@@ -15,7 +15,7 @@ impl EnvFile {
     pub fn parse(text: &str) -> Result<Self> {
         let mut values = BTreeMap::new();
         let written = variables(text, Dialect::Verbatim);
-        for ((number, read), (_, written)) in variables(text, Dialect::Compose).zip(written) {
+        for ((number, read), (_, written)) in variables(text, Dialect::Quoted).zip(written) {
             let Some((name, value)) = read.or(written) else {
                 bail!("line {number} of the env file is not of the form NAME=value");
             };

@@ -23,7 +23,7 @@ impl Service {
             return self;
         }
         let text = text.replace("\r\n", "\n").replace('\r', "\n");
-        for (number, variable) in variables(&text, Dialect::Compose) {
+        for (number, variable) in variables(&text, Dialect::Quoted) {
             if self.has_too_many_variables() || self.meta.refused.len() > MAX_ENTRIES {
                 break;
             }

@@ -68,7 +68,7 @@ macro_rules! with_elections {
             #[must_use]
             pub fn etcd_ca(
                 mut self,
-                pem: impl Into<crate::literal::Input<crate::product::postgres::SourceCa>>,
+                pem: impl Into<crate::literal::Input<crate::product::postgres::common::SourceCa>>,
             ) -> Self {
                 let (refused, origin) = (&mut self.meta.refused, Origin::caller());
                 let pem = crate::model::accept(refused, "etcd_ca", pem.into(), origin.clone());
