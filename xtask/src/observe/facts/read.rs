@@ -29,8 +29,11 @@ impl HostFacts {
             ..Self::default()
         };
         facts.must_be_known(&replies)?;
-        let clock = replies.output("clock")?.parse::<i64>();
-        facts.ahead = clock.map_err(|_| "it does not tell its time")? - now();
+        // This machine is not asked, and a host that refuses `sudo` says only that.
+        if replies.get("clock").is_some() {
+            let clock = replies.output("clock")?.parse::<i64>();
+            facts.ahead = clock.map_err(|_| "it does not tell its time")? - now();
+        }
         facts.folder = replies.output("folder")?.to_owned();
         facts.history = History::read(replies.output("history")?);
         facts.files = owned(sums(replies.printed("files")));

@@ -475,20 +475,19 @@ fn a_connection_string_leads_to_what_stands_in_front() {
 fn with_users() -> Cluster {
     database(|pg| {
         let reports = SqlDatabase::new("reports").owner("reporting");
-        pg.database(reports.extension("pg_stat_statements"))
+        pg.database(reports.extension("pg_stat_statements").publication("feed"))
             .user(SqlUser::new("reporting").reads("lurus_billing"))
             .user(SqlUser::group("analysts").reads("lurus_provider"))
             .user(SqlUser::new("anna").member_of("analysts"))
             .parameter("work_mem", "16MB")
-            .logical_slot("debezium", "lurus_billing")
+            .logical_slot("debezium", "reports")
     })
 }
 
 #[test]
 fn each_user_is_let_in_to_its_databases_and_has_a_connection_string() {
     let cluster = with_users();
-    // Its slot has no publication.
-    assert_eq!(codes(&cluster), ["warning L1413"]);
+    assert_eq!(codes(&cluster), [""; 0]);
     let folder = "hosts/node-1/config/pg-1/patroni";
     let list = file(&cluster, &format!("{folder}/patroni.yml"));
     for line in [
@@ -563,8 +562,9 @@ fn a_reader_of_changes_finds_its_place_on_every_member() {
     };
     let without = settings(&database(|pg| pg));
     assert_eq!(without, (None, Some(Node::str("replica"))));
-    let read = database(|pg| pg.logical_slot("debezium", "lurus_billing"));
-    let slots = "debezium:\n  type: logical\n  database: lurus_billing\n  plugin: pgoutput\n";
+    let orders = SqlDatabase::new("orders").publication("feed");
+    let read = database(|pg| pg.database(orders).logical_slot("debezium", "orders"));
+    let slots = "debezium:\n  type: logical\n  database: orders\n  plugin: pgoutput\n";
     let logical = Some(Node::str("logical"));
     assert_eq!(settings(&read), (Some(slots.to_owned()), logical));
     let copied = database(|pg| pg.physical_slot("barman"));
