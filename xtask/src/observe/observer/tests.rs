@@ -153,6 +153,7 @@ fn a_missing_answer_is_not_an_empty_one() {
         ("volumes 0", "volumes 1", Some("`volumes`")),
         ("engine 0", "engine 1", Some("Docker fails there")),
         ("==> clock", "", Some("ended early")),
+        ("\n1000", "\nnoon", Some("does not tell its time")),
     ] {
         let observer = Observer::through(plan(), On::Hosts, |_| Ok(healthy.replacen(from, to, 1)));
         let observed = observer.observe(&[]);
