@@ -57,6 +57,19 @@ pub(crate) fn cluster_of_six() -> Cluster {
         .encryption(Encryption::Off)
 }
 
+/// The cluster with every store in this state, as in a pass of a rollout.
+pub(crate) fn in_state(cluster: Cluster, state: Encryption) -> Cluster {
+    let mut cluster = cluster.encryption(state);
+    let open = cluster
+        .components
+        .iter()
+        .filter(|one| one.is_open_without_tls());
+    let names = open.map(|one| &one.meta().name);
+    let states = names.map(|name| (name.value.clone(), Setting::new(state, name.origin.clone())));
+    cluster.encryption_of.extend(states);
+    cluster
+}
+
 /// A cluster that does without several hosts where there is one.
 #[track_caller]
 pub(crate) fn on_one_engine(mut cluster: Cluster) -> Cluster {

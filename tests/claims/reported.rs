@@ -221,6 +221,8 @@ fn a_client_of_consul_gets_the_agent_on_its_own_host() {
     let with = |hosts: &[HostRef]| {
         let mut cluster = within("30s");
         let consul = cluster.add(Consul::new("consul").on(BROKERS).agents(APP));
+        cluster.encryption_of(&consul, Encryption::Off);
+        cluster.accept("L0709", "the test compares plaintext addresses");
         cluster.add(web(hosts).env("CONSUL_HTTP_ADDR", consul.http()));
         cluster
     };

@@ -3,6 +3,7 @@
 use std::sync::LazyLock;
 
 use lurus_spec::Compiled;
+use lurus_spec::model::Described as _;
 use lurus_spec::plan::{Plan, Tls};
 use lurus_spec::prelude::*;
 use lurus_spec::targets::encryption::clients_before_authentication;
@@ -11,7 +12,12 @@ use crate::compiled::{compiled, read};
 
 fn minimal(state: Encryption) -> &'static Compiled {
     static STATES: LazyLock<Vec<(Encryption, Compiled)>> = LazyLock::new(|| {
-        let in_state = |state| compiled(&sample::clusters().remove(0).encryption(state));
+        let in_state = |state| {
+            let mut cluster = sample::clusters().remove(0).encryption(state);
+            cluster.encryption_of(&Etcd::new("etcd").reference(), state);
+            cluster.encryption_of(&Consul::new("consul").reference(), state);
+            compiled(&cluster)
+        };
         Encryption::ALL.map(|state| (state, in_state(state))).into()
     });
     &STATES.iter().find(|(own, _)| *own == state).unwrap().1

@@ -18,7 +18,7 @@ fn slow(described: impl FnOnce(&mut Cluster, [Etcd; 2])) -> Cluster {
         Etcd::new(name)
             .on(NODES)
             .client_port(port)
-            .peer_port(port + 1)
+            .tls_peer_port(port + 1)
             .metrics_port(port + 2)
     });
     described(&mut cluster, stores);

@@ -14,7 +14,9 @@ pub(crate) fn l0906() -> Cluster {
             .port("http", 8080)
             .readiness(Check::http("/readyz"))
             .probe_with(ProbeTool::Wget)
-            .env("CONSUL_HTTP_ADDR", consul.http()),
+            .env("CONSUL_HTTP_ADDR", consul.http())
+            .env("CONSUL_HTTP_SSL", consul.http().tls())
+            .env("CONSUL_CACERT", consul.http().ca_file()),
     );
     cluster
 }

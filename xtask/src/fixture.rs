@@ -27,6 +27,14 @@ pub(crate) fn minimal_with_tls() -> &'static Compiled {
     &COMPILED
 }
 
+/// A cluster with an etcd, and all its stores but Consul in this state, as in a pass of a rollout.
+pub(crate) fn in_state(cluster: Cluster, state: Encryption) -> Cluster {
+    let mut cluster = cluster.encryption(state);
+    let etcd = lurus_spec::model::Described::reference(&Etcd::new("etcd"));
+    cluster.encryption_of(&etcd, state);
+    cluster
+}
+
 /// A database and a cache.
 pub(crate) fn cluster(name: &str) -> Cluster {
     let mut cluster = Cluster::new(name, inventory())

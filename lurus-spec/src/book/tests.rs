@@ -430,7 +430,7 @@ fn the_book_names_the_state_of_each_store_and_what_stays_plain() {
     use crate::prelude::{Certificate, Consul, Encryption, Nginx, VirtualHost};
 
     let book = |state| {
-        let mut cluster = cluster().encryption(state);
+        let mut cluster = cluster();
         cluster.add(Consul::new("consul").on(NODES));
         let web = cluster.add(fixture::Web::new("web").on(NODES));
         let edge = Nginx::new("edge")
@@ -438,7 +438,7 @@ fn the_book_names_the_state_of_each_store_and_what_stays_plain() {
             .certificate(Certificate::new("web").covers("a.example.com"));
         cluster.add(edge.serves(VirtualHost::new("a.example.com").route("/", web.http())));
         cluster.add(Prometheus::new("prometheus").on([NODES[0], NODES[1]]));
-        fixture::book(&cluster)
+        fixture::book(&fixture::in_state(cluster, state))
     };
     assert!(!book(Encryption::Off).contains("# Encryption"));
     let peers = "| data | consul | consul | traffic between peers |";

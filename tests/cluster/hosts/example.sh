@@ -93,7 +93,8 @@ large_requests() {
 large_request() { [[ $(edge ai.lurus.cn /v1/ --limit-rate 2M --data-binary "@$work/body") == *'[DONE]'* ]] || fail "request $1 has failed"; }
 
 variable() { on node-1 docker exec "lurus-minimal-$1-1" sh -c "echo \"\$$2\""; }
-sql() { on node-1 docker exec lurus-minimal-pg-1-1 psql "$1" --set ON_ERROR_STOP=1 --command "$2"; }
+# Only services know the hosts by name.
+sql() { on node-1 docker exec lurus-minimal-pg-1-1 psql "${1/node-1-data/10.0.1.11}" --set ON_ERROR_STOP=1 --command "$2"; }
 
 billing_is_private() {
     local billing new_api

@@ -84,7 +84,7 @@ const REPLICAS: Use = Use {
 const SLOTS: Use = Use {
     claim: "the Redis Cluster is formed",
     member: "redis-1",
-    script: "redis-cli --tls --cacert /etc/cluster-tls/ca.crt -h redis-1 -p 7501 cluster info | grep -o 'cluster_state:[a-z]*'",
+    script: "redis-cli --tls --cacert /etc/cluster-tls/ca.crt -p 7501 cluster info | grep -o 'cluster_state:[a-z]*'",
     prints: "cluster_state:ok",
 };
 

@@ -109,7 +109,7 @@ fn site(edit: &str) -> Cluster {
         _ => cluster.operators("10.9.0.0/16"),
     };
     match edit {
-        "no TLS" => cluster,
+        "no TLS" => cluster.encryption(Encryption::Off),
         _ => cluster.encryption(Encryption::Required),
     }
 }

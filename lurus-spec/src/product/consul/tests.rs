@@ -146,7 +146,7 @@ fn a_member_may_listen_on_a_low_port() {
 fn agents_verify_one_step_after_all_serve_and_refuse_one_step_later() {
     let steps = Encryption::ALL.map(|state| {
         let agent = json(
-            &six(3).encryption(state),
+            &crate::fixture::in_state(six(3), state),
             "local/config/consul-1/agent/agent.json",
         );
         [
@@ -191,9 +191,9 @@ fn a_consul_that_stays_plain_verifies_what_it_checks() {
 }
 
 #[test]
-fn required_encryption_lets_nobody_write_or_read_keys() {
+fn nobody_writes_or_reads_keys_even_in_a_plaintext_cluster() {
     let path = "hosts/node-1/config/consul-1/agent/agent.json";
-    let required = three().encryption(Encryption::Required);
+    let required = three().encryption(Encryption::Off);
     let agent = json(&required, path);
     let http = &agent["http_config"];
     assert_eq!(http["allow_write_http_from"], json!(["255.255.255.255/32"]));

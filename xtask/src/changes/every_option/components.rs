@@ -210,6 +210,7 @@ fn databases(all: &mut Vec<Case>) {
         "jit|fsync" => parameter(v, "off"),
         NAMES => logical_slot(v, "app"),
         NAMES => logical_slot("feed", v),
+        PEMS => etcd_ca(v),
     }
 
     let mut of = component!(all, Citus, || Citus::new("pg")
@@ -218,6 +219,7 @@ fn databases(all: &mut Vec<Case>) {
         .database("app"));
     plain! { of, NUMBERS; max_connections workers replicas }
     plain! { of, BOOLEANS; query_statistics synchronous synchronous_strict }
+    calls! { of, v; PEMS => etcd_ca(v), }
     calls! { of, v; NAMES => etcd(&Etcd::new(v).reference()), "8MB|9MB" => parameter("work_mem", v), }
 
     let mut of = component!(all, Streaming, || Streaming::new("pg")

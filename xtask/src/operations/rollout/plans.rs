@@ -353,7 +353,8 @@ fn a_release() {
 #[test]
 fn each_pass_to_tls_and_back() {
     let states = [Encryption::Off, Encryption::Offered, Encryption::Accepted];
-    let [off, offered, accepted] = states.map(|state| edited(|cluster| cluster.encryption(state)));
+    let [off, offered, accepted] =
+        states.map(|state| edited(|cluster| crate::fixture::in_state(cluster, state)));
     let commits = [
         ("off", Commit::of(&off)),
         ("offered", Commit::of(&offered)),

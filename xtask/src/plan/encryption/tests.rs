@@ -11,7 +11,7 @@ use crate::backend::shell::FUNCTIONS;
 fn plan(state: Encryption) -> Plan {
     let mut clusters = sample::clusters();
     clusters.retain(|cluster| cluster.name.value.as_str() == "minimal");
-    let cluster = clusters.remove(0).encryption(state);
+    let cluster = crate::fixture::in_state(clusters.remove(0), state);
     let mut compiled = lurus_spec::compile_plans(&cluster).unwrap();
     compiled.plans.remove(Hosts.name()).unwrap()
 }
@@ -46,6 +46,20 @@ fn stores_take_one_step_in_each_pass_from_where_they_are() {
         "pg: accepted → required",
     ];
     check(&plan, "pg-1 offered\npg-2 \n", &[], &rest);
+}
+
+#[test]
+fn etcd_alone_gets_tls_in_a_plaintext_cluster() {
+    let cluster = sample::clusters().remove(0).encryption(Off);
+    let compiled = lurus_spec::compile_plans(&cluster).unwrap();
+    let all = [
+        "etcd: off → offered",
+        "etcd: offered → accepted",
+        "etcd: accepted → required",
+    ];
+    let plan = &compiled.plans[Hosts.name()];
+    check(plan, "pg-1 \netcd-1 \n", &[], &all);
+    check(plan, "pg-1 off\netcd-1 required certificate\n", &[], &[]);
 }
 
 #[test]
