@@ -30,13 +30,13 @@ pub fn variables(
             Dialect::Verbatim => line
                 .split_once('=')
                 .map(|(name, value)| (name, value.to_owned())),
-            Dialect::Quoted => dotenv_variable(line.trim()),
+            Dialect::Quoted => quoted_variable(line.trim()),
         };
         (number, variable)
     })
 }
 
-fn dotenv_variable(line: &str) -> Option<(&str, String)> {
+fn quoted_variable(line: &str) -> Option<(&str, String)> {
     let (name, value) = line.trim_prefix("export ").split_once('=')?;
     let quoted = value.trim_start();
     let Some(quote) = quoted.chars().next().filter(|c| matches!(c, '"' | '\'')) else {
