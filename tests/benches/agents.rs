@@ -100,6 +100,7 @@ pub(crate) fn agents(hosts: usize) -> Cluster {
     let inventory = Inventory::new(vec![network], rows.collect(), vec![image]);
     let mut cluster = Cluster::new("agents", inventory)
         .network(NetworkRef::new("data"))
+        .trusts(NetworkRef::new("data"))
         .survives(Loss::of(2).hosts());
     let mut next: Option<AgentRef> = None;
     for (number, port) in (1..=8).zip(7000_u16..) {

@@ -20,6 +20,7 @@ use crate::rules::site::{NODES, empty};
 fn on_nodes(name: &str) -> Cluster {
     let mut cluster = Cluster::new(name, minimal::inventory())
         .network(minimal::networks::DATA)
+        .trusts(minimal::networks::DATA)
         .disposable();
     cluster.add(Prometheus::new("prometheus").on(NODES));
     cluster

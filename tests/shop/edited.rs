@@ -90,7 +90,7 @@ fn with_drivers(mut shop: Cluster, nats: &Image) -> [Cluster; 2] {
         Inventory::new(vec![network], hosts.collect(), images),
     )
     .network(NetworkRef::new("bus"))
-    .encryption(Encryption::Required);
+    .trusts(NetworkRef::new("bus"));
     let url = queue
         .add(
             Nats::new("nats")

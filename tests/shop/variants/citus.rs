@@ -30,7 +30,7 @@ pub(super) fn cluster() -> Cluster {
         Inventory::new(vec![network], hosts.into(), images),
     )
     .network(NetworkRef::new("lan"))
-    .encryption(Encryption::Required)
+    .trusts(NetworkRef::new("lan"))
     .disposable();
     let etcd = cluster.add(Etcd::new("etcd").on([nodes[0]]));
     let pg = cluster.add(

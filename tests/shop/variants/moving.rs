@@ -29,7 +29,7 @@ pub(super) fn cluster() -> Cluster {
     let inventory = Inventory::new(template.networks().to_vec(), hosts, images);
     let mut cluster = Cluster::new("shop", inventory)
         .network(NetworkRef::new("lan"))
-        .encryption(Encryption::Required)
+        .trusts(NetworkRef::new("lan"))
         .disposable();
     cluster.add(Redis::new("cache").on(nodes.clone()));
     if let Some(count @ 1..) = variable::<u8>("NATS_SERVERS") {

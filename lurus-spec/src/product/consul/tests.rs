@@ -80,8 +80,8 @@ fn an_instance_where_no_agent_is_is_refused() {
     let with_agents_from = |first: usize| codes(&six(first));
     assert_eq!(with_agents_from(3), [""; 0]);
     assert_eq!(with_agents_from(4), ["error L0210"]);
-    // A server is an agent, with the same three ports.
-    assert_eq!(with_agents_from(2), ["error L0301"; 3]);
+    // A server is an agent, with the same four ports.
+    assert_eq!(with_agents_from(2), ["error L0301"; 4]);
 }
 
 #[test]

@@ -57,8 +57,8 @@ fn members_name_each_other_as_each_target_addresses_them() {
         let words = words.map(|text| text.resolve(|symbol| format!("<{symbol:?}>")));
         words.collect::<Vec<_>>().join("\n")
     };
-    assert!(command("hosts").contains("etcd-2=http://10.0.1.12:2380"));
-    assert!(command("local").contains("etcd-2=http://etcd-2:2380"));
+    assert!(command("hosts").contains("etcd-2=https://10.0.1.12:2382"));
+    assert!(command("local").contains("etcd-2=https://etcd-2:2382"));
 }
 
 /// What it costs each member that the description was another one before.
@@ -66,7 +66,7 @@ fn moved(port: Option<u16>, before: &[(&str, &str)]) -> Vec<String> {
     let mut cluster = cluster();
     let etcd = Etcd::new("etcd").on(NODES);
     cluster.add(match port {
-        Some(port) => etcd.peer_port(port),
+        Some(port) => etcd.tls_peer_port(port),
         None => etcd,
     });
     fixture::moved(&cluster, before)
@@ -77,7 +77,7 @@ fn a_member_moves_after_the_others_know_its_address() {
     let steps = |member: &str, before: &str, after: &str| {
         format!(
             "{member}: procedure: before it moves, register both addresses: `etcdctl member update MEMBER_ID \
-             --peer-urls=http://{before},http://{after}`; the runbook has the steps"
+             --peer-urls=https://{before},https://{after}`; the runbook has the steps"
         )
     };
     assert!(moved(None, &[]).is_empty());
@@ -85,7 +85,7 @@ fn a_member_moves_after_the_others_know_its_address() {
     assert!(moved(None, &[("10.0.0.11 on app", "10.5.0.11 on app")]).is_empty());
     assert_eq!(
         moved(None, &[("10.0.1.12 on data", "10.5.1.12 on data")]),
-        [steps("etcd-2", "10.5.1.12:2380", "10.0.1.12:2380")]
+        [steps("etcd-2", "10.5.1.12:2382", "10.0.1.12:2382")]
     );
 }
 
@@ -100,18 +100,18 @@ fn a_majority_does_not_move_without_consent() {
         (
             None,
             vec![("10.0.1.", "10.5.1.")],
-            ["10.5.1.11:2380", "10.0.1.11:2380"],
+            ["10.5.1.11:2382", "10.0.1.11:2382"],
         ),
         (
             Some(2390),
-            vec![("peer_port = \"2390\"", "client_port = \"2379\"")],
-            ["10.0.1.11:2380", "10.0.1.11:2390"],
+            vec![("tls_peer_port = \"2390\"", "client_port = \"2379\"")],
+            ["10.0.1.11:2382", "10.0.1.11:2390"],
         ),
-        (None, all.to_vec(), ["10.0.0.11:2380", "10.0.1.11:2380"]),
+        (None, all.to_vec(), ["10.0.0.11:2382", "10.0.1.11:2382"]),
     ] {
         let said = moved(port, &before);
         assert_eq!(said.len(), 3, "{said:?}");
-        let urls = format!("http://{},http://{}`", first[0], first[1]);
+        let urls = format!("https://{},https://{}`", first[0], first[1]);
         assert!(said[0].starts_with("etcd-1: danger to data: "), "{said:?}");
         assert!(said[0].contains(&urls), "{said:?}");
     }

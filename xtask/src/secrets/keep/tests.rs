@@ -11,6 +11,8 @@ const OWN: &str = "local/secrets/.env";
 fn described() -> Vec<Cluster> {
     let mut cluster = Cluster::new("shop", minimal::inventory())
         .network(minimal::networks::DATA)
+        .trusts(minimal::networks::DATA)
+        .encryption(lurus_spec::model::Encryption::Off)
         .disposable()
         .may_be_lost("only tests write to it");
     let managed = ManagedPostgres::new("pg").host("pg.example.com");

@@ -72,7 +72,11 @@ macro_rules! with_elections {
             ) -> Self {
                 let (refused, origin) = (&mut self.meta.refused, Origin::caller());
                 let pem = crate::model::accept(refused, "etcd_ca", pem.into(), origin.clone());
-                self.etcd_ca = pem.map(|pem| Setting::new(EtcdCa(pem), origin));
+                if let Some(pem) = pem {
+                    let new = Setting::new(EtcdCa(pem), origin);
+                    let help = "pass the certificates in one text";
+                    self.meta.set_once("etcd_ca", &mut self.etcd_ca, new, help);
+                }
                 self
             }
 

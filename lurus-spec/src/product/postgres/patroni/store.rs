@@ -35,7 +35,7 @@ fn read(text: &str) -> Option<(Whereabouts, Port)> {
 }
 
 /// The CA certificates with which members verify an external etcd. It prints as a digest.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub(in crate::product) struct EtcdCa(pub(in crate::product) SourceCa);
 
 impl EtcdCa {

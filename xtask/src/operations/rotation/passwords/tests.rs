@@ -63,6 +63,8 @@ fn described() -> Vec<Cluster> {
     use minimal::hosts::{NODE_1, NODE_2, NODE_3};
     let mut cluster = Cluster::new("shop", minimal::inventory())
         .network(minimal::networks::DATA)
+        .trusts(minimal::networks::DATA)
+        .encryption(lurus_spec::model::Encryption::Off)
         .disposable()
         .may_be_lost("only tests write to it");
     let nats = cluster.add(Nats::new("nats").on([NODE_1, NODE_2, NODE_3]));
