@@ -135,9 +135,7 @@ pub(crate) fn entrances<'a>(
             all.filter_map(|own| at(component, own.group()?)).collect()
         }
         Reach::Role => declarations
-            .iter()
-            .flat_map(|(proxy, own)| own.fronts.iter().map(move |front| (proxy, front)))
-            .filter(|(_, front)| &front.endpoint == wanted)
+            .fronts_of(wanted)
             .filter_map(|(proxy, front)| at(proxy, (&front.group, &front.port)))
             .collect(),
     }

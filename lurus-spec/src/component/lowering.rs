@@ -13,9 +13,11 @@ mod tls;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::component::observe::{WrittenRule, silent};
-use crate::component::{Account, Declaration, Declarations, Group, Http, Site, entrances, name_of};
-use crate::literal::{AbsPath, Image, Name, Port};
+use crate::component::observe::{Metrics, WrittenRule, silent};
+use crate::component::{
+    Account, Declaration, Declarations, Group, Http, Need, Site, entrances, name_of,
+};
+use crate::literal::{AbsPath, DomainName, Image, Name, Port};
 use crate::model::Meta;
 use crate::plan::data_secrets::DataSecrets;
 use crate::plan::{
@@ -45,6 +47,12 @@ pub struct Lowering<'a> {
     pinned: BTreeSet<&'a Name>,
     /// Of every described component, whether this target runs it or not.
     http: BTreeMap<&'a Name, Http>,
+    /// The first public name that leads to each component.
+    public_names: BTreeMap<Name, DomainName>,
+    /// By the group that has them.
+    needs: BTreeMap<&'a Name, Vec<&'a Need>>,
+    /// By the group that serves them.
+    metrics: BTreeMap<&'a Name, Vec<&'a Metrics>>,
     /// Empty while components are asked for their rotations, from which it follows.
     pub(crate) data_secrets: DataSecrets,
 }
@@ -90,8 +98,21 @@ impl<'a> Lowering<'a> {
             .collect();
         let described = site.described.components.iter();
         let http = described.map(|component| (name_of(component.as_ref()), component.http_role()));
-        Self {
+        let mut needs: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        let mut metrics: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for declaration in declarations.values() {
+            for need in &declaration.needs {
+                needs.entry(&need.group).or_default().push(need);
+            }
+            for served in &declaration.metrics {
+                metrics.entry(&served.group).or_default().push(served);
+            }
+        }
+        let mut lowering = Self {
             http: http.collect(),
+            public_names: BTreeMap::new(),
+            needs,
+            metrics,
             site,
             platform,
             declarations,
@@ -100,7 +121,9 @@ impl<'a> Lowering<'a> {
             arriving,
             pinned,
             data_secrets: DataSecrets::default(),
-        }
+        };
+        lowering.public_names = lowering.first_public_names();
+        lowering
     }
 
     /// The name of the target, for members that must not meet those of another one.
@@ -139,6 +162,11 @@ impl<'a> Lowering<'a> {
         self.members.get(group).map_or(&[], Vec::as_slice)
     }
 
+    /// What the members of a group connect to.
+    pub(crate) fn needs(&self, group: &Name) -> &[&'a Need] {
+        self.needs.get(group).map_or(&[], Vec::as_slice)
+    }
+
     /// Every component with its declaration, by name.
     pub(crate) fn declarations(&self) -> impl Iterator<Item = (&'a Name, &'a Declaration)> {
         let all = self.declarations.iter();
@@ -154,10 +182,9 @@ impl<'a> Lowering<'a> {
             let mut path = std::iter::successors(Some(needed.clone()), behind).take(3);
             path.any(|endpoint| endpoint.component == *store)
         };
-        let backs_up = |name: &Name| {
-            let mut all = self.site.described.components.iter();
-            all.any(|own| own.meta().name.value == *name && !own.backs_up().is_empty())
-        };
+        let described = self.site.described.components.iter();
+        let backups = described.filter(|own| !own.backs_up().is_empty());
+        let backups = BTreeSet::from_iter(backups.map(|own| name_of(own.as_ref())));
         let mut clients = Vec::new();
         for (other, declared) in self.declarations() {
             let mut endpoints = declared.endpoints.iter();
@@ -169,7 +196,7 @@ impl<'a> Lowering<'a> {
             for group in groups.filter(|group| group.scheduled || !group.task) {
                 let mut needs = declared.needs.iter();
                 if needs.any(|need| need.group == group.name && is_of_store(&need.endpoint))
-                    && !backs_up(other)
+                    && !backups.contains(other)
                 {
                     clients.extend(self.members(&group.name).iter().map(|member| Client {
                         name: &member.name,

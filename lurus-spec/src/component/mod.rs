@@ -14,6 +14,7 @@
 mod changed_default;
 mod cluster;
 mod data;
+mod declarations;
 mod declare;
 pub(crate) mod discarded;
 mod edge;
@@ -48,6 +49,7 @@ use crate::words::Words;
 pub use changed_default::ChangedDefault;
 pub use cluster::Cluster;
 pub use data::{Archived, Copied, Copier, Data, Files, Means};
+pub use declarations::Declarations;
 pub(crate) use declare::TASK_MEMORY;
 pub use declare::{
     Declaration, Front, Group, GroupMember, GroupPort, More, Need, Quorum, SecretDeclaration, Site,
@@ -74,7 +76,7 @@ pub use rule::{Check, Rule};
 pub(crate) use rule::{at_each, did_you_mean, ticked};
 pub(crate) use value::{FreeText, TextPlace, optional};
 pub use value::{IntoValue, Own, Part, Value};
-pub use view::{Checked, Declarations, View};
+pub use view::{Checked, View};
 pub(crate) use view::{declaration_of, name_of};
 
 /// A part of a cluster: one product, its members and the endpoints that it offers. It is `Sync` because targets are

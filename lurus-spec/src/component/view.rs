@@ -5,17 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, OnceLock};
 
 use crate::component::{
-    Cluster, Component, Declaration, Endpoint, EndpointRef, Group, GroupMember, Site, TargetView,
-    optional,
+    Cluster, Component, Declaration, Declarations, Endpoint, EndpointRef, Group, GroupMember, Site,
+    TargetView, optional,
 };
 use crate::literal::Name;
 use crate::model::{Loss, Meta, NetworkRef, Setting};
 use crate::plan::{Ingress, Outside, Platform, PortName};
 use crate::promql::{Mistake, Query};
 use crate::report::Report;
-
-/// Declarations by component.
-pub type Declarations = BTreeMap<Name, Arc<Declaration>>;
 
 /// A described cluster together with the declarations of its components.
 #[derive(Debug)]
@@ -63,8 +60,7 @@ impl<'a> View<'a> {
     /// Whether a component was given a text for this option that its type refused. `L0102` reports it, and what is missing because of
     /// it is not another mistake.
     pub(crate) fn has_refused(&self, component: &Name, option: &str) -> bool {
-        let mut all = self.declared.iter().map(|(component, _)| component);
-        let found = all.find(|found| found.meta().name.value == *component);
+        let found = self.component(component);
         let refused = found.map_or_default(|found| found.refused());
         refused.iter().any(|refused| refused.option == option)
     }
@@ -147,6 +143,11 @@ impl<'a> View<'a> {
                 .iter()
                 .map(move |member| (component, group, member))
         })
+    }
+
+    /// The first component with this name.
+    pub(crate) fn component(&self, name: &Name) -> Option<&'a dyn Component> {
+        Some(self.declared[*self.positions.get(name)?].0)
     }
 
     /// The declaration of the first component with this name.

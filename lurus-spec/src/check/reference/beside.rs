@@ -98,7 +98,8 @@ fn joins_urls_of_proxies(
 ) -> bool {
     let wanted = &list.need.endpoint;
     let mut parts = client.values().into_iter().flat_map(|value| value.parts());
-    let is_built_in = component(view, list.entrance.component)
+    let is_built_in = view
+        .component(list.entrance.component)
         .is_some_and(|proxy| BUILT_IN.iter().any(|it| it.manual.kind == proxy.kind()));
     parts.any(|part| matches!(part, Part::Urls { endpoint, .. } if endpoint == wanted))
         && is_proxied(&view.by_component, wanted)
@@ -112,7 +113,10 @@ fn help(view: &View<'_>, list: &UnexpectedList<'_>, hosts: &str) -> String {
         return remedy.clone();
     }
     let more_hosts = format!("add {hosts} at the end of the `.on(…)` of `{server}`");
-    if !component(view, server).is_some_and(|it| it.http_role().is_application) {
+    if !view
+        .component(server)
+        .is_some_and(|it| it.http_role().is_application)
+    {
         return more_hosts;
     }
     let (variable, port) = (server.as_str().replace('-', "_"), &wanted.endpoint);
@@ -120,9 +124,4 @@ fn help(view: &View<'_>, list: &UnexpectedList<'_>, hosts: &str) -> String {
         "{more_hosts}; or add `.balances(&{variable}, \"{port}\", 8001)` to an `HaProxy` on the hosts of `{}`, and use `haproxy.url(\"http\", \"{port}\")`",
         list.need.group
     )
-}
-
-fn component<'v>(view: &View<'v>, name: &Name) -> Option<&'v dyn Component> {
-    let mut all = view.declared.iter().map(|(component, _)| *component);
-    all.find(|component| name_of(*component) == name)
 }

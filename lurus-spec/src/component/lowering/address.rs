@@ -156,8 +156,7 @@ impl<'a> Lowering<'a> {
 
     /// The [token](crate::component::Group::token) that a group requires.
     pub fn token(&self, group: &Name) -> Option<&'a SecretName> {
-        let mut all = self.declarations.values();
-        all.find_map(|own| own.group(group))?.token.as_ref()
+        self.declarations.group(group)?.token.as_ref()
     }
 
     /// The login of this user for an endpoint, found as in [`Lowering::login`].
@@ -180,8 +179,7 @@ impl<'a> Lowering<'a> {
     /// True when the value of a secret comes from outside, so that it may be any text. A component declares this for
     /// its own secrets. A secret without a component belongs to an outside service.
     pub(crate) fn is_given(&self, secret: &SecretName) -> bool {
-        let mut owners = self.declarations.values();
-        let owner = owners.find(|stated| stated.secrets.iter().any(|own| &own.name == secret));
+        let owner = self.declarations.owner_of_secret(secret);
         owner.is_none_or(|owner| owner.given.contains_key(secret))
     }
 
@@ -273,10 +271,7 @@ impl<'a> Lowering<'a> {
 
     /// The groups to which the members of `consumer` connect for an endpoint.
     pub(crate) fn way(&self, consumer: &Name, endpoint: &EndpointRef) -> Option<Way<'a>> {
-        let client = self
-            .declarations
-            .values()
-            .find_map(|own| own.group(consumer));
+        let client = self.declarations.group(consumer);
         Way::of(self.declarations, client, endpoint)
     }
 
@@ -323,9 +318,7 @@ impl<'a> Lowering<'a> {
     /// The HTTP path on which members of a group report at this port whether they are ready; `None` if readiness is
     /// checked in another way.
     pub fn readiness(&self, group: &Name, port: &str) -> Option<&'a str> {
-        let mut declarations = self.declarations.values();
-        let group = declarations.find_map(|declaration| declaration.group(group))?;
-        let ready = group.ready.as_ref()?;
+        let ready = self.declarations.group(group)?.ready.as_ref()?;
         match &ready.asks {
             Ask::Http(path) => (ready.port == port).then_some(path),
             Ask::Tcp => None,

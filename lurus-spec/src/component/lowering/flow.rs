@@ -177,9 +177,7 @@ pub(crate) fn flows_of(declarations: &Declarations) -> Vec<Flow> {
 }
 
 fn hosts_of(declarations: &Declarations, group: &Name) -> BTreeSet<HostRef> {
-    let mut all = declarations.values();
-    let group = all.find_map(|declaration| declaration.group(group));
-    group.map_or_default(Group::hosts)
+    declarations.group(group).map_or_default(Group::hosts)
 }
 
 /// The groups and ports that an observer connects to.

@@ -1,6 +1,6 @@
 //! Follows requests from the public names through all proxies, also those that the target replaces with its own edge.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::component::{EndpointRef, HttpSite, Lowering};
 use crate::literal::{DomainName, Name};
@@ -10,11 +10,7 @@ impl Lowering<'_> {
     /// The headers with which an application is probed: those that it gets from its edge. Empty for other components.
     pub(crate) fn probe_headers(&self, component: &Name) -> BTreeMap<String, String> {
         let own = self.http.get(component).filter(|own| own.is_application);
-        let host = own.and_then(|own| {
-            let mut public = self.public_sites();
-            let routed = || Some(public.find(|(_, site)| self.reaches(site, component))?.0);
-            own.probe_host.as_ref().or_else(routed)
-        });
+        let host = own.and_then(|own| own.probe_host.as_ref().or(self.public_names.get(component)));
         let headers = host.map(|host| [("Host", host.as_str()), ("X-Forwarded-Proto", "https")]);
         let headers = headers.into_iter().flatten();
         headers
@@ -24,8 +20,10 @@ impl Lowering<'_> {
 
     /// The paths that a site refuses: those that it or a proxy behind it denies, and, at a public name, those of metrics.
     pub(crate) fn denied_paths(&self, site: &HttpSite) -> Vec<DeniedPath> {
-        let declarations = self.declarations().filter(|_| site.name.is_some());
-        let metrics = declarations.flat_map(|(_, declaration)| &declaration.metrics);
+        let ends = self.ends(site).into_iter().filter(|_| site.name.is_some());
+        let groups = ends.filter_map(|endpoint| Some(self.endpoint(endpoint)?.group()?.0));
+        let groups = BTreeSet::from_iter(groups).into_iter();
+        let metrics = groups.filter_map(|group| self.metrics.get(group)).flatten();
         let public = metrics.filter(|metrics| {
             // A route with this very path publishes them on purpose.
             let is_meant = site.prefix_routes().any(|route| route.path == metrics.path);
@@ -52,13 +50,18 @@ impl Lowering<'_> {
 
     /// The details of every public name.
     pub(crate) fn served_details(&self) -> BTreeMap<DomainName, ServedDetails> {
+        let mut proxies = BTreeMap::new();
+        for proxy in self.http.values() {
+            for name in proxy.sites.iter().filter_map(|site| site.name.as_ref()) {
+                proxies.entry(name).or_insert(proxy);
+            }
+        }
         let each = self.public_sites().map(|(name, site)| {
             let assets = site.routes.iter().filter(|route| route.assets);
-            let mut proxies = self.http.values();
-            let proxy = proxies.find(|own| own.sites.iter().any(|own| own.name == site.name));
+            let proxy = proxies[name];
             let details = ServedDetails {
-                compresses: proxy.is_some_and(|own| own.compresses),
-                acme: proxy.and_then(|own| own.acme.clone()),
+                compresses: proxy.compresses,
+                acme: proxy.acme.clone(),
                 denied: self.denied_paths(site),
                 assets: assets.map(|route| route.origin.clone()).collect(),
                 own_settings: site.own_settings.clone(),
@@ -66,6 +69,18 @@ impl Lowering<'_> {
             (name.clone(), details)
         });
         each.collect()
+    }
+
+    /// The first public name that leads to each component.
+    pub(super) fn first_public_names(&self) -> BTreeMap<Name, DomainName> {
+        let mut names = BTreeMap::new();
+        for (name, site) in self.public_sites() {
+            for end in self.ends(site) {
+                let first = names.entry(end.component.clone());
+                first.or_insert_with(|| name.clone());
+            }
+        }
+        names
     }
 
     fn public_sites(&self) -> impl Iterator<Item = (&DomainName, &HttpSite)> {
@@ -79,11 +94,14 @@ impl Lowering<'_> {
         sites.find(|site| site.name.is_none())
     }
 
-    fn reaches(&self, site: &HttpSite, component: &Name) -> bool {
-        site.routes.iter().any(|route| match self.proxy(&route.to) {
-            Some(proxy) => self.reaches(proxy, component),
-            None => route.to.component == *component,
-        })
+    /// The endpoints at which the routes of a site end, behind all proxies.
+    fn ends<'s>(&'s self, site: &'s HttpSite) -> Vec<&'s EndpointRef> {
+        let routes = site.routes.iter();
+        let each = routes.flat_map(|route| match self.proxy(&route.to) {
+            Some(proxy) => self.ends(proxy),
+            None => vec![&route.to],
+        });
+        each.collect()
     }
 
     /// The endpoints that may answer a request.

@@ -18,8 +18,7 @@ impl Lowering<'_> {
 
     /// Whether only TLS is spoken at a port of a group.
     pub(crate) fn is_tls(&self, group: &Name, port: &str) -> bool {
-        let mut all = self.declarations.values();
-        let group = all.find_map(|declaration| declaration.group(group));
+        let group = self.declarations.group(group);
         group.is_some_and(|group| group.tls_ports.iter().any(|own| own == port))
     }
 
@@ -34,8 +33,7 @@ impl Lowering<'_> {
     /// The files of a group that serves TLS, for [`Workload::tls`](crate::plan::Workload::tls), with the costs of a new certificate
     /// and of a new CA. While its component serves none, those of a client if it is one.
     pub fn certified(&self, group: &Name, renewal: Cost, trust: Cost) -> Option<Tls> {
-        let mut all = self.declarations();
-        let (component, declaration) = all.find(|(_, own)| own.group(group).is_some())?;
+        let (component, declaration) = self.declarations.owner_of_group(group)?;
         if !self.site.encryption(component).is_served() {
             return self.trusting(component, group).map(|_| Tls::client(trust));
         }
@@ -75,7 +73,7 @@ impl Lowering<'_> {
 
     /// Whether the programs of a group cannot speak TLS.
     pub(super) fn is_plain(&self, group: &Name) -> bool {
-        let mut plain = self.declarations.values();
-        plain.any(|own| own.speaks == Speaks::Plain && own.group(group).is_some())
+        let owner = self.declarations.owner_of_group(group);
+        owner.is_some_and(|(_, own)| own.speaks == Speaks::Plain)
     }
 }

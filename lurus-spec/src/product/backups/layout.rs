@@ -242,7 +242,8 @@ impl<'a> Around<'a> {
         // A service that only calls another one has nothing of its volumes.
         if writers.is_none() {
             let mut behind_proxies = self.lowering.clients(name);
-            behind_proxies.retain(|client| !users.contains(client));
+            let direct = BTreeSet::from_iter(users.iter().map(|client| client.name));
+            behind_proxies.retain(|client| !direct.contains(client.name));
             users.extend(behind_proxies);
         }
         users

@@ -190,9 +190,7 @@ pub(super) fn on_one_line(script: &str) -> String {
 fn called_on_own_host<'a>(group: &'a Name, lowering: &Lowering<'a>) -> BTreeSet<&'a Name> {
     let (mut found, mut callers) = (BTreeSet::new(), vec![group]);
     while let Some(caller) = callers.pop() {
-        let declarations = lowering.declarations();
-        let needs = declarations.flat_map(|(_, declaration)| &declaration.needs);
-        for need in needs.filter(|need| &need.group == caller) {
+        for need in lowering.needs(caller) {
             let endpoint = lowering.endpoint(&need.endpoint);
             if endpoint.is_some_and(|endpoint| ["http", "postgresql"].contains(&endpoint.protocol))
                 && let Some(Way::Beside(entrances)) = lowering.way(caller, &need.endpoint)
