@@ -1,5 +1,5 @@
 //! How long it takes to compile: the clusters of this repository for every target, a growing cluster for one target,
-//! and the loss analysis of a thousand hosts.
+//! many services, and the loss analysis of a thousand hosts.
 //!
 //! `cargo bench --package lurus-tests --features criterion --bench compile`
 //!
@@ -7,6 +7,7 @@
 //! `tests/benches/build.sh`.
 
 mod agents;
+mod services;
 
 use std::hint::black_box;
 
@@ -18,6 +19,7 @@ use lurus_spec::targets::hosts::Hosts;
 use lurus_spec::{compile, lower};
 
 use agents::agents;
+use services::services;
 
 fn clusters_of_the_repository(c: &mut Criterion) {
     let mut group = c.benchmark_group("every target");
@@ -55,6 +57,21 @@ fn growing(c: &mut Criterion) {
     group.finish();
 }
 
+/// Each service has a site and clients of stores, so a search inside a loop shows as a falling throughput.
+fn many_services(c: &mut Criterion) {
+    let mut group = c.benchmark_group("services with a site each, on three hosts");
+    group.sample_size(10);
+    for count in [50, 500] {
+        let cluster = services(count);
+        group.throughput(Throughput::Elements(count.into()));
+        group.bench_function(BenchmarkId::from_parameter(count), |b| {
+            let made = || compile(black_box(&cluster)).expect("it passes the checks");
+            b.iter_batched(|| (), |()| made(), BatchSize::PerIteration);
+        });
+    }
+    group.finish();
+}
+
 fn losses(c: &mut Criterion) {
     let cluster = agents(1000);
     let checked = check(&cluster).expect("it survives the loss of any two hosts");
@@ -63,5 +80,11 @@ fn losses(c: &mut Criterion) {
     });
 }
 
-criterion_group!(benches, clusters_of_the_repository, growing, losses);
+criterion_group!(
+    benches,
+    clusters_of_the_repository,
+    growing,
+    many_services,
+    losses
+);
 criterion_main!(benches);

@@ -128,7 +128,8 @@ impl Details {
     #[track_caller]
     pub fn workload_mut(&mut self, name: &Name) -> &mut Workload {
         let origin = Origin::caller();
-        if let Some(workload) = self.workloads.iter_mut().find(|own| &own.name == name) {
+        let at = self.workloads.partition_point(|own| own.name < *name);
+        if let Some(workload) = self.workloads.get_mut(at).filter(|own| own.name == *name) {
             return workload;
         }
         let unknown = self.unknown.entry(name.clone()).or_insert_with(|| {

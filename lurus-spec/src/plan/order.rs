@@ -24,7 +24,10 @@ pub struct StartStep {
 /// Makes each component start after the owners of the volumes that it shares, unless they need it: where volumes are claimed, one
 /// exists only once its owner does.
 pub(crate) fn after_volume_owners(steps: &mut [StartStep], workloads: &[Workload]) {
-    for sharing in workloads {
+    let sharing = workloads
+        .iter()
+        .filter(|own| !own.shared_volumes.is_empty());
+    for sharing in sharing {
         let component = &sharing.component;
         let owners = workloads.iter().filter(|owner| {
             let mut shared = sharing.shared_volumes.iter();

@@ -36,7 +36,7 @@ is within them.
 Some values have lower limits, which other rules report: a variable has 128 KiB, a maintenance page 32 KiB, and a file of the inventory
 or of alert rules 1 MiB. The JSON of a dashboard may be nested 127 levels deep, and PromQL 200.
 
-Below these limits, time grows with the size, except beyond about 500 components: 2,000 take some 25 times as long as 200.",
+Below these limits, time grows about in proportion to the size. With many hundreds of components it grows somewhat faster.",
     source: "the time and the memory that the other rules need",
     check: Check::Described(|view, report| report.extend(exceeded(view.cluster))),
 };
