@@ -22,7 +22,8 @@ jobs:
           path: |
             ~/.cargo/registry
             target
-          key: lurus-${{ hashFiles('Cargo.lock', 'rust-toolchain.toml') }}
+          key: lurus-${{ hashFiles('rust-toolchain.toml') }}-${{ hashFiles('Cargo.lock') }}
+          restore-keys: lurus-${{ hashFiles('rust-toolchain.toml') }}-
       - run: rustup toolchain install --no-self-update
       # For a private image, run `docker login` here, with a token that can only pull.
       - run: ci/try-images.sh shop

@@ -35,7 +35,8 @@ jobs:
           path: |
             ~/.cargo/registry
             target
-          key: lurus-${{ hashFiles('Cargo.lock', 'rust-toolchain.toml') }}
+          key: lurus-${{ hashFiles('rust-toolchain.toml') }}-${{ hashFiles('Cargo.lock') }}
+          restore-keys: lurus-${{ hashFiles('rust-toolchain.toml') }}-
       - run: rustup toolchain install --no-self-update
       - run: command -v age || { sudo apt-get update && sudo apt-get install --yes age; }
       # For emergencies. It comes before the rollout, which may cause one.

@@ -27,7 +27,8 @@ jobs:
           path: |
             ~/.cargo/registry
             target
-          key: lurus-${{ hashFiles('Cargo.lock', 'rust-toolchain.toml') }}
+          key: lurus-${{ hashFiles('rust-toolchain.toml') }}-${{ hashFiles('Cargo.lock') }}
+          restore-keys: lurus-${{ hashFiles('rust-toolchain.toml') }}-
       - run: rustup toolchain install --no-self-update
       # Checks every cluster and its sealed secrets, and that generated/ matches spec/. None of this needs a key.
       - run: cargo xtask check --deny-warnings
@@ -65,7 +66,8 @@ jobs:
           path: |
             ~/.cargo/registry
             target
-          key: lurus-${{ hashFiles('Cargo.lock', 'rust-toolchain.toml') }}
+          key: lurus-${{ hashFiles('rust-toolchain.toml') }}-${{ hashFiles('Cargo.lock') }}
+          restore-keys: lurus-${{ hashFiles('rust-toolchain.toml') }}-
       - run: rustup toolchain install --no-self-update
       - run: ci/push.sh "$GITHUB_HEAD_REF"
 
@@ -80,7 +82,8 @@ jobs:
           path: |
             ~/.cargo/registry
             target
-          key: lurus-${{ hashFiles('Cargo.lock', 'rust-toolchain.toml') }}
+          key: lurus-${{ hashFiles('rust-toolchain.toml') }}-${{ hashFiles('Cargo.lock') }}
+          restore-keys: lurus-${{ hashFiles('rust-toolchain.toml') }}-
       - run: rustup toolchain install --no-self-update
       - run: cargo xtask pins
 
@@ -105,7 +108,8 @@ jobs:
           path: |
             ~/.cargo/registry
             target
-          key: lurus-${{ hashFiles('Cargo.lock', 'rust-toolchain.toml') }}
+          key: lurus-${{ hashFiles('rust-toolchain.toml') }}-${{ hashFiles('Cargo.lock') }}
+          restore-keys: lurus-${{ hashFiles('rust-toolchain.toml') }}-
       - run: rustup toolchain install --no-self-update
       - run: command -v age || { sudo apt-get update && sudo apt-get install --yes age; }
       # For emergencies. It comes before the rollout, which may cause one.
