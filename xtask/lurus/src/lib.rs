@@ -70,22 +70,25 @@ macro_rules! inventory {
 #[macro_export]
 macro_rules! tests {
     ($clusters:path) => {
+        static LURUS_TESTS: $crate::description_tests::Tests =
+            $crate::description_tests::Tests::new($clusters);
+
         #[test]
         fn every_cluster_passes_its_checks() {
             $crate::checkout::settle("test").unwrap();
-            $crate::description_tests::passes_every_check($clusters);
+            LURUS_TESTS.passes_every_check();
         }
 
         #[test]
         fn the_same_description_compiles_to_the_same_files() {
             $crate::checkout::settle("test").unwrap();
-            $crate::description_tests::is_deterministic($clusters);
+            LURUS_TESTS.is_deterministic();
         }
 
         #[test]
         fn generated_files_are_fresh() {
             $crate::checkout::settle("test").unwrap();
-            $crate::description_tests::is_fresh($clusters);
+            LURUS_TESTS.is_fresh();
         }
     };
 }

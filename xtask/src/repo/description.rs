@@ -18,6 +18,7 @@ use crate::system::terminal::{ERROR, WARNING, count, eprint};
 use crate::system::threads;
 
 /// Clusters that passed every check.
+#[derive(Debug)]
 pub(crate) struct Description {
     /// The clusters, in the order of `spec/lib.rs`.
     pub(crate) compiled: Vec<Compiled>,
@@ -181,16 +182,21 @@ pub(crate) fn of(
             Scope::Folder(TreePath::new(name).expect("a cluster's name is the name of its folder"))
         }
     };
-    let all = (workspace.spec.clusters)().into_iter();
-    let named = all.map(|cluster| (cluster.name.value.to_string(), cluster.name.origin));
-    Ok(Description {
-        compiled,
-        named: named.collect(),
-        scope,
-    })
+    let all = (workspace.spec.clusters)();
+    Ok(Description::new(compiled, &all, scope))
 }
 
 impl Description {
+    pub(super) fn new(compiled: Vec<Compiled>, all: &[Cluster], scope: Scope) -> Self {
+        let names = all.iter().map(|cluster| &cluster.name);
+        let named = names.map(|name| (name.value.to_string(), name.origin.clone()));
+        Self {
+            compiled,
+            named: named.collect(),
+            scope,
+        }
+    }
+
     pub(crate) fn tree(&self) -> FileTree {
         let mut tree = FileTree::new();
         for compiled in &self.compiled {
