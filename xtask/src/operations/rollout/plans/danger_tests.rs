@@ -425,3 +425,23 @@ fn another_off_site_retention_waits_for_the_lifecycle_rules() {
     assert!(is_manual(&month, &quarter));
     assert!(!is_manual(&TEMPLATE, &month));
 }
+
+#[test]
+fn one_host_of_the_last_release_needs_consent_to_a_default_of_the_cluster() {
+    let description = Repository::after("name", &["etcd"]).description("etcd");
+    let commit = Commit::of(&description);
+    let mut observed = commit.deployed();
+    let host = observed.hosts.get_mut("node-3").unwrap();
+    let lines = host.runs[NAME].split_inclusive('\n');
+    let settings = String::from_iter(lines.filter(|line| !line.contains(" encryption = ")));
+    let version = format!("version = \"{}\"", env!("CARGO_PKG_VERSION"));
+    let mut runs = BTreeMap::clone(&host.runs);
+    runs.insert(
+        NAME.to_owned(),
+        settings.replace(&version, "version = \"0.7.0\""),
+    );
+    host.runs = runs.into();
+    let refusal = commit.plan(&observed, &[]);
+    let danger = "a changed default is not allowed: the cluster encryption off → required";
+    assert!(refusal.contains(danger), "{refusal}");
+}
