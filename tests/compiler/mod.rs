@@ -34,6 +34,7 @@ mod random_options;
 mod refused;
 pub(crate) mod scale;
 mod setup;
+mod site_outages;
 mod sizes;
 mod stacks;
 pub(crate) mod synapse;

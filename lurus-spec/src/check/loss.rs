@@ -8,6 +8,7 @@
 mod clients;
 mod counterexample;
 mod outages;
+mod sites;
 mod table;
 pub mod time;
 mod topology;
@@ -24,6 +25,7 @@ use topology::{Condition, Domain, Share, Topology};
 
 pub(crate) use clients::{client_conditions, reached_by_lists};
 pub use outages::outages;
+pub(crate) use sites::site_outages;
 pub use table::{ServesWith, StoppedBy, SurvivalRow, survival_table};
 pub(crate) use topology::all_needs;
 pub(crate) use waiting::{TimedClaim, timed_claims};
@@ -44,7 +46,8 @@ components that stop. To fix it, spread the members so that no host (or zone) ru
 members, or accept the component as a single point of failure: `Loss::of(1).hosts().except(&component)`. The runbook
 lists the components that a claim leaves out. Components that need such a component have to be left out too, because
 they stop with it. This includes a proxy with a route to it. Leaving out the proxy gives up the claim for all its routes,
-so prefer a second host for the component, or `cargo xtask tunnel` in place of the route.
+so prefer a second host for the component, or `cargo xtask tunnel` in place of the route. `guarantees.txt` and
+`cargo xtask explain failover` say which site is then down with which host.
 
 A quorum of three survives one failure, and a quorum of five survives two. Two members survive none, because one of two
 is not a majority. A database may lose only as many members as its mode of replication allows: half of them with quorum commit,

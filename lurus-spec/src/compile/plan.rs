@@ -81,7 +81,10 @@ pub fn lower(checked: &Checked<'_>, target: &dyn Platform) -> Plan {
         }
     }
     let unknown = details.unknown.into_iter();
-    let order = order(checked, &workloads);
+    let needs = all_needs(&checked.declarations).into_iter();
+    let needs = needs.map(|(name, needs)| (name.clone(), needs.into_iter().cloned().collect()));
+    let needs = BTreeMap::from_iter(needs);
+    let order = order(checked, &needs, &workloads);
     host_services.sort_by(|a, b| a.member.name.cmp(&b.member.name));
     client_access.sort_by(|a, b| (a.protocol, &a.component).cmp(&(b.protocol, &b.component)));
     let declarations = checked.declarations.values();
@@ -132,6 +135,7 @@ pub fn lower(checked: &Checked<'_>, target: &dyn Platform) -> Plan {
         client_access,
         connection_files: checked.cluster.with_connection_files(),
         order,
+        needs,
         operations,
         comparisons,
         tell_differences: tell_differences.map(|(name, _)| name.clone()).collect(),
@@ -153,16 +157,19 @@ pub fn lower(checked: &Checked<'_>, target: &dyn Platform) -> Plan {
 }
 
 /// Each component in start order, after its dependencies.
-fn order(checked: &Checked<'_>, workloads: &[Workload]) -> Vec<StartStep> {
+fn order(
+    checked: &Checked<'_>,
+    needs: &BTreeMap<Name, BTreeSet<Name>>,
+    workloads: &[Workload],
+) -> Vec<StartStep> {
     let components = checked.components.iter();
     let watching: BTreeSet<&Name> = components
         .filter(|component| component.collects() || !component.backs_up().is_empty())
         .map(|component| &component.meta().name.value)
         .collect();
-    let needs = all_needs(&checked.declarations).into_iter();
-    let steps = needs.map(|(component, needs)| StartStep {
+    let steps = needs.iter().map(|(component, needs)| StartStep {
         component: component.clone(),
-        after: needs.into_iter().cloned().collect(),
+        after: needs.iter().cloned().collect(),
         watches: watching.contains(component),
     });
     let mut steps: Vec<StartStep> = steps.collect();

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use lurus_spec::plan::Plan;
+use lurus_spec::literal::Name;
+use lurus_spec::plan::{Kind, Plan};
 use lurus_spec::targets::hosts::Hosts;
 
 use super::survival::requirements;
@@ -33,8 +34,9 @@ pub(crate) fn felt(plan: &Plan, disturbance: &Disturbance) -> Vec<String> {
         !down.contains(component)
             && Watch::of(&Hosts, plan, component, true).is_some_and(|watch| watch.is_switchover())
     });
-    let [down, paused] =
-        [down, paused].map(|names| Vec::from_iter(names.iter().map(ToString::to_string)));
+    let callers = callers(plan, &down);
+    let [down, callers, paused] =
+        [down, callers, paused].map(|names| Vec::from_iter(names.iter().map(ToString::to_string)));
     let clauses = [
         (
             "",
@@ -43,6 +45,15 @@ pub(crate) fn felt(plan: &Plan, disturbance: &Disturbance) -> Vec<String> {
                 " is down while it restarts"
             } else {
                 " are down while they restart"
+            },
+        ),
+        (
+            "",
+            &callers,
+            if callers.len() == 1 {
+                " fails too, because it calls a service that is down"
+            } else {
+                " fail too, because they call a service that is down"
             },
         ),
         (
@@ -62,4 +73,24 @@ pub(crate) fn felt(plan: &Plan, disturbance: &Disturbance) -> Vec<String> {
     clauses
         .map(|(before, names, after)| format!("{before}{}{after}", names.join(", ")))
         .collect()
+}
+
+/// The other services that need one that is down, directly or through further services.
+fn callers<'p>(plan: &'p Plan, down: &BTreeSet<&'p Name>) -> BTreeSet<&'p Name> {
+    let workloads = plan.workloads.iter();
+    let services = workloads.filter(|own| own.connections.is_some() && own.kind == Kind::Service);
+    let (mut failing, mut serving): (BTreeSet<&Name>, BTreeSet<&Name>) = services
+        .map(|own| &own.component)
+        .partition(|name| down.contains(name));
+    loop {
+        let calls_failing = |name: &&Name| {
+            let mut needs = plan.needs.get(*name).into_iter().flatten();
+            needs.any(|need| failing.contains(need))
+        };
+        let more = Vec::from_iter(serving.extract_if(.., calls_failing));
+        if more.is_empty() {
+            return &failing - down;
+        }
+        failing.extend(more);
+    }
 }

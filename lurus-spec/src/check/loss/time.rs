@@ -1,10 +1,12 @@
 //! Compares each component's longest pause with the claimed failover time, and explains the sums.
 
 use super::counterexample::except_call;
+use super::sites::site_outages;
 use super::{TimedClaim, client_conditions, timed_claims};
 use crate::component::{Check, Cluster, Rule, View, seconds, ticked};
 use crate::product::rules::failover::pause_of;
 use crate::report::Report;
+use crate::words::listed;
 
 pub(super) const IN_TIME: Rule = Rule {
     code: "L0240",
@@ -80,10 +82,14 @@ fn in_time(view: &View<'_>, report: &mut Report) {
     }
 }
 
-/// The sum of each component that fails over, and what clients have to set, for a cluster that has passed its checks.
+/// The sites that do not fail over, the sum of each component that does, and what clients have to set, for a cluster that has passed its checks.
 pub fn explain_failover(cluster: &Cluster) -> String {
     let view = View::new(cluster);
     let mut text = String::new();
+    for outage in site_outages(&view.site, &view.by_component) {
+        let sentence = outage.sentence(outage.site.as_str());
+        text += &format!("{sentence}: the claim excepts {}\n", listed(&outage.causes));
+    }
     for (component, _) in &view.declared {
         let Some(pause) = pause_of(*component, &view.site) else {
             continue;

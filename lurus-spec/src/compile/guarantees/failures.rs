@@ -1,12 +1,13 @@
 //! The failures that components survive, and what can be restored.
 
 use super::Deployed;
-use crate::check::loss::{client_conditions, reached_by_lists, survival_table};
+use crate::check::loss::{client_conditions, reached_by_lists, site_outages, survival_table};
 use crate::check::recovery::is_lost_with;
 use crate::component::Checked;
 use crate::guarantees::{CLUSTER, Fact, Kind, Verb, Writer};
 use crate::model::Recovery;
 use crate::product::rules::failover::pause_of;
+use crate::words::listed;
 
 /// Above this, only claims count: going from ten instances to nine is no news.
 const MOST_FAILURES: usize = 2;
@@ -30,6 +31,12 @@ pub(super) fn survival(checked: &Checked<'_>, all: &[Deployed<'_>], facts: &mut 
             let remark = format!("it has to set {}", it.setting);
             Writer::new(facts, it.client, Kind::Survival).add(Verb::Notes, &text, &remark);
         }
+    }
+    for outage in site_outages(&checked.site, &checked.declarations) {
+        let text = format!("that {}", outage.sentence("it"));
+        let remark = format!("the claim excepts {}", listed(&outage.causes));
+        let subject = format!("{}/{}", outage.edge, outage.site);
+        Writer::new(facts, subject, Kind::Survival).add(Verb::Notes, &text, &remark);
     }
     let by_lists = reached_by_lists(&checked.site, &checked.declarations);
     for row in survival_table(checked) {

@@ -40,6 +40,11 @@ pub(super) fn lower(service: &Service, lowering: &Lowering<'_>) -> Vec<Workload>
             format!("runs an application on a schedule: {schedule}"),
             format!("按计划运行一个应用：{schedule}"),
         )
+    } else if service.volume_settings().next().is_some() {
+        Words::new(
+            "an application that keeps files in a volume, on one host",
+            "应用服务，文件保存在一台主机的数据卷中",
+        )
     } else if service.is_singleton() {
         Words::new("an application with a single instance", "单实例应用")
     } else {

@@ -42,8 +42,14 @@ pub(super) fn operations(service: &Service, lowering: &Lowering<'_>) -> Vec<Proc
     let setup = service.setup.as_ref();
     let instances = lowering.members(name).iter();
     let instances: Vec<_> = instances.map(|instance| &instance.name).collect();
+    let owners = service
+        .volume_owners()
+        .into_iter()
+        .map(|owner| json!({ "name": owner, "backups": lowering.site.backed_up_by(owner) }));
     let data = json!({
         "name": name,
+        "host": first.host,
+        "owners": Vec::from_iter(owners),
         "instances": instances,
         "first": first.name,
         "several": !others.is_empty(),

@@ -157,6 +157,13 @@ impl Service {
         )
     }
 
+    /// The services whose volumes it mounts, itself included.
+    pub(super) fn volume_owners(&self) -> BTreeSet<&Name> {
+        let own = self.volumes.iter().map(|_| &self.meta.name.value);
+        let others = self.all_shares().map(|set| &set.value.owner);
+        own.chain(others).collect()
+    }
+
     pub(super) fn own_volumes(&self) -> Vec<Volume> {
         let volumes = self.volumes.iter().map(|Setting { value, .. }| Volume {
             name: value.name,

@@ -2,9 +2,10 @@
 
 use std::any::Any;
 
-use lurus_spec::prelude::{Patroni, Redis, Service};
+use lurus_spec::prelude::{ImageRef, Patroni, Redis, Service};
 
 use super::*;
+use crate::changes::Disturbance;
 use crate::changes::danger::Consents;
 use crate::changes::report::Report;
 use crate::check::felt;
@@ -73,4 +74,32 @@ fn the_comment_and_the_plan_name_the_same_outages_and_switchovers() {
             );
         }
     }
+}
+
+#[test]
+fn an_outage_follows_the_calls_between_services() {
+    let described = edited(|mut cluster| {
+        let hosts = cluster.components[0].meta().hosts().to_vec();
+        let service = |name: &str, port: u16| {
+            let service = Service::new(name, ImageRef::new("web")).memory("32MiB");
+            service.on(hosts.iter().copied().take(1)).port("http", port)
+        };
+        cluster.survives.clear();
+        let main = cluster.add(service("main", 7100));
+        let sync = cluster.add(service("sync", 7200).env("MAIN", main.url()));
+        cluster.add(service("push", 7300).env("SYNC", sync.url()));
+        cluster.add(service("copes", 7400).env("MAIN", main.url().optional()));
+        cluster
+    });
+    let disturbance = Disturbance {
+        restarted: ["main-1".to_owned()].into(),
+        ..Disturbance::default()
+    };
+    assert_eq!(
+        felt(&described.compiled[0].plans["hosts"], &disturbance),
+        [
+            "main is down while it restarts",
+            "push, sync fail too, because they call a service that is down"
+        ]
+    );
 }
