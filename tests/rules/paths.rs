@@ -250,6 +250,11 @@ fn the_pools_of_a_host_are_compared_with_its_proxy() {
         "`.max_connections(222)`",
     );
     is_fine(workers(pg().max_connections(222), 25));
+    // More connections than the memory has room for would only lead to L0507.
+    let small = || pg().memory("1280MiB").max_connections(100);
+    let advice = r#"`.max_connections(222).memory("1758MiB")` on `pg`"#;
+    finds(workers(small(), 25), "Warning L1217", advice);
+    is_fine(workers(pg().max_connections(222).memory("1758MiB"), 25));
     let beside_a_pooler = |connections| pooled(|_| service("web").pool(db(), connections));
     finds(beside_a_pooler(10), "Warning L1217", "PgBouncer opens 36");
     finds(

@@ -3,10 +3,9 @@
 use std::collections::BTreeSet;
 
 use crate::component::{Check, Reach, Rule, View};
-use crate::literal::Name;
 use crate::model::ComponentRef as _;
 use crate::product::haproxy::{HaProxy, READ, STATS, WRITE};
-use crate::product::postgres::{Limits, PRIMARY, Scheme, servers};
+use crate::product::postgres::{Limits, PRIMARY, Scheme, more_connections, servers};
 use crate::report::Report;
 
 /// The rules of this product, by code.
@@ -187,13 +186,8 @@ const USUAL_POOL: u32 = 5;
 
 /// Warns if the default share of an instance does not hold one application's pool. The server has `most` connections, of which
 /// `free` are for clients.
-fn small_share(
-    view: &View<'_>,
-    haproxy: &HaProxy,
-    server: &Name,
-    (most, free): (u32, u32),
-    report: &mut Report,
-) {
+fn small_share(view: &View<'_>, haproxy: &HaProxy, limits: &Limits, report: &mut Report) {
+    let (server, most, free) = (&limits.name, limits.connections.value, limits.free);
     let write = haproxy.shares(free).write;
     if write >= USUAL_POOL || haproxy.write_connections.is_some() {
         return;
@@ -214,23 +208,32 @@ fn small_share(
     let name = &haproxy.meta.name.value;
     report.push(
         BUDGET
-            .warning(format!("each `{name}` has too few connections to the primary for a pool"))
-            .primary(haproxy.shares_origin(), format!("{write} for each of {instances} instances"))
-            .secondary(need.origin.clone(), format!("`{}` may open {USUAL_POOL} or more", need.group))
+            .warning(format!(
+                "each `{name}` has too few connections to the primary for a pool"
+            ))
+            .primary(
+                haproxy.shares_origin(),
+                format!("{write} for each of {instances} instances"),
+            )
+            .secondary(
+                need.origin.clone(),
+                format!("`{}` may open {USUAL_POOL} or more", need.group),
+            )
             .help(format!(
-                "connect through a `PgBouncer`, write `.max_connections({enough})` on `{server}`, or run `{name}` on fewer hosts"
+                "connect through a `PgBouncer`, {}, or run `{name}` on fewer hosts",
+                more_connections(limits, enough)
             )),
     );
 }
 
 fn budget(view: &View<'_>, report: &mut Report) {
     for server in servers(view) {
-        let Limits { name, free, .. } = server;
-        let (most, origin) = server.connections.into_parts();
+        let (name, free) = (&server.name, server.free);
+        let (most, origin) = server.connections.clone().into_parts();
         let balancers = view.all::<HaProxy>().map(|(haproxy, _)| haproxy);
         let balancers = balancers.filter(|haproxy| {
             let behind = haproxy.postgres.as_ref();
-            behind.is_some_and(|set| set.value.name() == &name)
+            behind.is_some_and(|set| set.value.name() == name)
         });
         let balancers: Vec<&HaProxy> = balancers.collect();
         let opens = |haproxy: &&HaProxy| {
@@ -241,7 +244,7 @@ fn budget(view: &View<'_>, report: &mut Report) {
         let wanted: u64 = balancers.iter().map(opens).sum();
         if wanted <= u64::from(free) {
             for haproxy in balancers {
-                small_share(view, haproxy, &name, (most, free), report);
+                small_share(view, haproxy, &server, report);
             }
             continue;
         }
@@ -279,8 +282,8 @@ fn budget(view: &View<'_>, report: &mut Report) {
         }
         let kept = u64::from(most - free);
         report.push(finding.help(format!(
-            "write `.max_connections({})` on `{name}`, or lower `.write_connections` and `.read_connections`",
-            wanted + kept
+            "{}, or lower `.write_connections` and `.read_connections`",
+            more_connections(&server, wanted + kept)
         )));
     }
 }

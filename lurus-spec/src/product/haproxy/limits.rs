@@ -4,7 +4,7 @@ use crate::component::{EndpointRef, View};
 use crate::literal::Name;
 use crate::model::{Described as _, HostRef};
 use crate::product::haproxy::HaProxy;
-use crate::product::postgres::servers;
+use crate::product::postgres::{Limits, more_connections, servers};
 use crate::report::Origin;
 
 /// How many clients of these endpoints an instance serves at a time.
@@ -22,9 +22,8 @@ enum Source {
     Option(&'static str),
     /// So many thirds of an equal share of a server's connections, of which some are reserved.
     Share {
-        server: Name,
+        server: Limits,
         thirds: u64,
-        reserved: u64,
     },
 }
 
@@ -35,13 +34,10 @@ impl Limit<'_> {
             Source::Option(option) => {
                 format!("write `.{option}({connections})` on `{}`", self.proxy)
             }
-            Source::Share {
-                server,
-                thirds,
-                reserved,
-            } => {
+            Source::Share { server, thirds } => {
+                let reserved = u64::from(server.connections.value - server.free);
                 let all = (connections * 3).div_ceil(*thirds) * self.hosts.len() as u64 + reserved;
-                format!("write `.max_connections({all})` on `{server}`")
+                more_connections(server, all)
             }
         }
     }
@@ -109,9 +105,8 @@ pub(in crate::product) fn limits<'v>(view: &'v View<'_>) -> Vec<Limit<'v>> {
             let source = match is_written {
                 true => Source::Option(option),
                 false => Source::Share {
-                    server: server.name.clone(),
+                    server: server.clone(),
                     thirds,
-                    reserved: (server.connections.value - server.free).into(),
                 },
             };
             limits.push(limit(

@@ -33,7 +33,7 @@ pub use streaming::{Streaming, StreamingRef};
 
 pub(crate) use common::collation::collation_danger;
 
-pub(super) use check::memory::servers;
+pub(super) use check::memory::{more_connections, servers};
 pub(super) use check::{RULES, idle_limit, missing_owner};
 pub(super) use common::image::{
     Base, CITUS, POSTGRES, ProgramImages, backrest, names_backrest, needs_newer_base, of_backups,

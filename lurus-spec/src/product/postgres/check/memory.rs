@@ -52,6 +52,30 @@ pub(in crate::product) fn servers(view: &View<'_>) -> Vec<Limits> {
     elected.chain(declared).collect()
 }
 
+/// Advice to give a server this many connections, with the memory for them if it has too little.
+pub(in crate::product) fn more_connections(server: &Limits, count: u64) -> String {
+    let beside_cache = beside_cache(count);
+    let needed = server.cache.value.saturating_add(beside_cache);
+    let memory = if needed > server.memory {
+        // Unless it is written, the cache grows too, to a quarter of the new memory.
+        let with_quarter = Size::of_bytes(beside_cache.bytes().div_ceil(3)).saturating_mul(4);
+        format!(".memory(\"{}\")", needed.max(with_quarter).in_whole_mib())
+    } else {
+        String::new()
+    };
+    format!(
+        "write `.max_connections({count}){memory}` on `{}`",
+        server.name
+    )
+}
+
+/// The memory that a member needs apart from its shared buffers.
+fn beside_cache(connections: u64) -> Size {
+    CONNECTION
+        .saturating_mul(connections)
+        .saturating_add(UPKEEP)
+}
+
 /// Reports parameters with which a few operations take all memory.
 fn operations(view: &View<'_>, report: &mut Report) {
     for server in described(view).iter().filter_map(|server| server.sizes) {
@@ -108,7 +132,7 @@ fn memory(view: &View<'_>, report: &mut Report) {
             );
         }
         let connections = CONNECTION.saturating_mul(count.into());
-        let needed = cache.saturating_add(connections).saturating_add(UPKEEP);
+        let needed = cache.saturating_add(beside_cache(count.into()));
         if needed > memory {
             let mib = needed.in_whole_mib();
             report.push(

@@ -8,6 +8,7 @@ use crate::product::postgres::common::{FOR_MONITORING, Sizes};
 const FOR_SUPERUSERS: u32 = 3;
 
 /// What a member may use, with the places that set it.
+#[derive(Clone)]
 pub(in crate::product) struct Limits {
     /// The name of its component.
     pub(in crate::product) name: Name,
