@@ -81,10 +81,7 @@ pub fn lower(checked: &Checked<'_>, target: &dyn Platform) -> Plan {
         }
     }
     let unknown = details.unknown.into_iter();
-    let needs = all_needs(&checked.declarations).into_iter();
-    let needs = needs.map(|(name, needs)| (name.clone(), needs.into_iter().cloned().collect()));
-    let needs = BTreeMap::from_iter(needs);
-    let order = order(checked, &needs, &workloads);
+    let order = order(checked, &workloads);
     host_services.sort_by(|a, b| a.member.name.cmp(&b.member.name));
     client_access.sort_by(|a, b| (a.protocol, &a.component).cmp(&(b.protocol, &b.component)));
     let declarations = checked.declarations.values();
@@ -135,7 +132,7 @@ pub fn lower(checked: &Checked<'_>, target: &dyn Platform) -> Plan {
         client_access,
         connection_files: checked.cluster.with_connection_files(),
         order,
-        needs,
+        calls: calls(checked),
         operations,
         comparisons,
         tell_differences: tell_differences.map(|(name, _)| name.clone()).collect(),
@@ -156,20 +153,38 @@ pub fn lower(checked: &Checked<'_>, target: &dyn Platform) -> Plan {
     }
 }
 
+/// A pooler or a balancer is followed by the endpoint that is called, because it may have other stores behind other endpoints.
+fn calls(checked: &Checked<'_>) -> BTreeMap<Name, BTreeSet<Name>> {
+    let declarations = &checked.declarations;
+    let needs = all_needs(declarations);
+    let callers = checked.components.iter().filter(|component| {
+        let role = component.http_role();
+        role.is_application || role.sites.iter().any(|site| site.name.is_none())
+    });
+    let calls = callers.filter_map(|component| {
+        let name = &component.meta().name.value;
+        let behind = declarations.get(name)?.vital().filter_map(|need| {
+            let server = declarations.get(&need.endpoint.component)?;
+            let behind = server.endpoint(&need.endpoint.endpoint)?.behind.as_ref()?;
+            Some(&behind.component)
+        });
+        let called = needs.get(name)?.iter().copied().chain(behind);
+        Some((name.clone(), called.cloned().collect()))
+    });
+    calls.collect()
+}
+
 /// Each component in start order, after its dependencies.
-fn order(
-    checked: &Checked<'_>,
-    needs: &BTreeMap<Name, BTreeSet<Name>>,
-    workloads: &[Workload],
-) -> Vec<StartStep> {
+fn order(checked: &Checked<'_>, workloads: &[Workload]) -> Vec<StartStep> {
     let components = checked.components.iter();
     let watching: BTreeSet<&Name> = components
         .filter(|component| component.collects() || !component.backs_up().is_empty())
         .map(|component| &component.meta().name.value)
         .collect();
-    let steps = needs.iter().map(|(component, needs)| StartStep {
+    let needs = all_needs(&checked.declarations).into_iter();
+    let steps = needs.map(|(component, needs)| StartStep {
         component: component.clone(),
-        after: needs.iter().cloned().collect(),
+        after: needs.into_iter().cloned().collect(),
         watches: watching.contains(component),
     });
     let mut steps: Vec<StartStep> = steps.collect();

@@ -235,8 +235,8 @@ pub struct Plan {
     pub connection_files: BTreeSet<Name>,
     /// Every component in start and change order: dependencies first.
     pub order: Vec<StartStep>,
-    /// For each component, those that it cannot serve without, with the balancers in front of them.
-    pub needs: BTreeMap<Name, BTreeSet<Name>>,
+    /// For each application and each proxy between applications, the components without which its requests fail.
+    pub calls: BTreeMap<Name, BTreeSet<Name>>,
     /// The operating procedures of each component, with the addresses of this plan.
     pub operations: BTreeMap<Name, Vec<Procedure>>,
     /// How to detect drift in each running component.

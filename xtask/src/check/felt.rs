@@ -51,9 +51,9 @@ pub(crate) fn felt(plan: &Plan, disturbance: &Disturbance) -> Vec<String> {
             "",
             &callers,
             if callers.len() == 1 {
-                " fails too, because it calls a service that is down"
+                " can fail too, because it needs what is down"
             } else {
-                " fail too, because they call a service that is down"
+                " can fail too, because they need what is down"
             },
         ),
         (
@@ -75,22 +75,22 @@ pub(crate) fn felt(plan: &Plan, disturbance: &Disturbance) -> Vec<String> {
         .collect()
 }
 
-/// The other services that need one that is down, directly or through further services.
+/// The other services that need what is down, directly or through further services and proxies.
 fn callers<'p>(plan: &'p Plan, down: &BTreeSet<&'p Name>) -> BTreeSet<&'p Name> {
+    let mut failing = down.clone();
+    let mut next = Vec::from_iter(down.iter().copied());
+    while let Some(name) = next.pop() {
+        let calling = plan
+            .calls
+            .iter()
+            .filter(|(_, called)| called.contains(name));
+        let calling = calling.map(|(caller, _)| caller);
+        next.extend(calling.filter(|caller| failing.insert(*caller)));
+    }
     let workloads = plan.workloads.iter();
     let services = workloads.filter(|own| own.connections.is_some() && own.kind == Kind::Service);
-    let (mut failing, mut serving): (BTreeSet<&Name>, BTreeSet<&Name>) = services
-        .map(|own| &own.component)
-        .partition(|name| down.contains(name));
-    loop {
-        let calls_failing = |name: &&Name| {
-            let mut needs = plan.needs.get(*name).into_iter().flatten();
-            needs.any(|need| failing.contains(need))
-        };
-        let more = Vec::from_iter(serving.extract_if(.., calls_failing));
-        if more.is_empty() {
-            return &failing - down;
-        }
-        failing.extend(more);
-    }
+    let services = services.map(|own| &own.component);
+    services
+        .filter(|name| failing.contains(name) && !down.contains(name))
+        .collect()
 }

@@ -85,21 +85,29 @@ fn an_outage_follows_the_calls_between_services() {
             service.on(hosts.iter().copied().take(1)).port("http", port)
         };
         cluster.survives.clear();
-        let main = cluster.add(service("main", 7100));
+        let queue = Redis::new("queue").on(hosts.iter().copied().skip(1).take(1));
+        let queue = cluster.add(queue.max_memory("32MiB").may_be_lost("a test"));
+        let main = service("main", 7100).env("QUEUE", queue.url());
+        let main = cluster.add(main.env("QUEUE_CA", queue.url().ca_file()));
         let sync = cluster.add(service("sync", 7200).env("MAIN", main.url()));
         cluster.add(service("push", 7300).env("SYNC", sync.url()));
         cluster.add(service("copes", 7400).env("MAIN", main.url().optional()));
         cluster
     });
-    let disturbance = Disturbance {
-        restarted: ["main-1".to_owned()].into(),
-        ..Disturbance::default()
+    let restart = |member: &str| {
+        let disturbance = Disturbance {
+            restarted: [member.to_owned()].into(),
+            ..Disturbance::default()
+        };
+        felt(&described.compiled[0].plans["hosts"], &disturbance).join("; ")
     };
     assert_eq!(
-        felt(&described.compiled[0].plans["hosts"], &disturbance),
-        [
-            "main is down while it restarts",
-            "push, sync fail too, because they call a service that is down"
-        ]
+        restart("main-1"),
+        "main is down while it restarts; push, sync can fail too, because they need what is down"
     );
+    assert_eq!(
+        restart("queue-1"),
+        "queue is down while it restarts; main, push, sync can fail too, because they need what is down"
+    );
+    assert_eq!(restart("push-1"), "push is down while it restarts");
 }
