@@ -10,13 +10,17 @@ pub(crate) const DOMAIN: &str = "chat.example.com";
 
 /// Its one host is `node-1`. The main process listens on 8100, and the workers on 8110 and 8111.
 pub(crate) fn cluster() -> Cluster {
-    let mut cluster = empty().without_failover().encryption(Encryption::Required);
-    let on = [NODE_1];
+    spread([NODE_1]).without_failover()
+}
+
+/// On these hosts, except for `main` and `cache`, which stay on `node-1`.
+pub(crate) fn spread<const HOSTS: usize>(on: [HostRef; HOSTS]) -> Cluster {
+    let mut cluster = empty().encryption(Encryption::Required);
     let etcd = cluster.add(Etcd::new("etcd").on(on));
     let database = SqlDatabase::new("synapse").locale("C");
     let pg = cluster.add(Patroni::new("pg").on(on).etcd(&etcd).database(database));
     cluster.add(HaProxy::new("haproxy").on(on).postgres(&pg));
-    let cache = cluster.add(Redis::new("cache").on(on));
+    let cache = cluster.add(Redis::new("cache").on([NODE_1]));
 
     let signing = cluster.key("signing-key", Key::base64(32).never_rotated());
     let registration = cluster.key("registration-secret", Key::any());
@@ -24,7 +28,6 @@ pub(crate) fn cluster() -> Cluster {
     let admin = cluster.key("admin-password", Key::any().never_rotated());
     let synapse = |name: &str, module: &str, own: &str| {
         Service::new(name, ImageRef::new("app"))
-            .on(on)
             .user(991)
             .command([
                 "python",
@@ -60,6 +63,7 @@ pub(crate) fn cluster() -> Cluster {
             "synapse.app.homeserver",
             include_str!("synapse/main.yaml"),
         )
+        .on([NODE_1])
         .port("http", 8100)
         .port("replication", 8120)
         .port("metrics", 8130)
@@ -88,6 +92,7 @@ pub(crate) fn cluster() -> Cluster {
             "synapse.app.generic_worker",
             include_str!("synapse/worker.yaml"),
         )
+        .on(on)
         .replicas(2)
         .port("http", 8110)
         .port("metrics", 8135)

@@ -25,7 +25,7 @@ use topology::{Condition, Domain, Share, Topology};
 
 pub(crate) use clients::{client_conditions, reached_by_lists};
 pub use outages::outages;
-pub(crate) use sites::site_outages;
+pub(crate) use sites::{SiteClaim, site_claims};
 pub use table::{ServesWith, StoppedBy, SurvivalRow, survival_table};
 pub(crate) use topology::all_needs;
 pub(crate) use waiting::{TimedClaim, timed_claims};

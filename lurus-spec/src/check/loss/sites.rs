@@ -1,23 +1,29 @@
-//! What the exceptions of a claim mean for each site: the claimed failures during which it is down.
+//! What a claim means for each site: the claimed failures during which its exceptions take the site down.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::topology::{Condition, Domain, Topology};
 use crate::component::{Declarations, HttpRoute, HttpSite, Site, name_of};
 use crate::literal::{DomainName, Name};
-use crate::model::{FailureDomain, Loss};
+use crate::model::Loss;
 use crate::words::listed;
 
-/// A failure that a claim covers, and that stops a site or some of its routes.
-#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct SiteOutage<'a> {
+/// One claim, for one domain name of an edge.
+pub(crate) struct SiteClaim<'a> {
     pub(crate) edge: &'a Name,
     pub(crate) site: DomainName,
-    /// The hosts or zones that are lost.
-    lost: Vec<Domain<'a>>,
-    /// The routes that stop; empty if all do.
-    routes: Vec<String>,
-    /// The excepted components that the failure stops first.
+    pub(crate) claim: &'a Loss,
+    /// The smallest failures first.
+    pub(crate) outages: Vec<SiteOutage<'a>>,
+}
+
+/// A failure that a claim covers, and that stops a site or one of its routes.
+pub(crate) struct SiteOutage<'a> {
+    /// The hosts or zones that fail together.
+    pub(crate) lost: Vec<Domain<'a>>,
+    /// `None` if all routes stop.
+    route: Option<String>,
+    /// The excepted components that the failure itself stops, and that the requests need.
     pub(crate) causes: BTreeSet<&'a Name>,
 }
 
@@ -29,136 +35,172 @@ impl SiteOutage<'_> {
             Domain::Zone(zone) => format!("zone {zone}"),
         });
         let verb = if self.lost.len() == 1 { "is" } else { "are" };
-        let part = match &self.routes[..] {
-            [] => String::new(),
-            routes => format!(" for {}", listed(routes)),
-        };
+        let route = self.route.as_ref();
+        let part = route.map_or_default(|route| format!(" for {route}"));
         format!("{subject} is down{part} while {} {verb}", listed(lost))
     }
 }
 
-/// Of the failures of several hosts or zones that stop one component, only the smallest is listed.
-pub(crate) fn site_outages<'a>(
+pub(crate) fn site_claims<'a>(
     site: &Site<'a>,
     declarations: &'a Declarations,
-) -> BTreeSet<SiteOutage<'a>> {
-    let claims = site.described.survives.iter().map(|claim| &claim.value);
-    let claims = Vec::from_iter(claims.filter(|claim| !claim.except.is_empty()));
-    if claims.is_empty() {
-        return BTreeSet::new();
-    }
-    let topology = Topology::of(site, declarations);
+) -> Vec<SiteClaim<'a>> {
+    let cluster = site.described;
+    let claims = cluster.survives.iter().map(|claim| &claim.value);
+    let claims = Vec::from_iter(claims.filter(|claim| claim.count > 0));
     let (mut public, mut proxies) = (Vec::new(), BTreeMap::new());
-    for component in &site.described.components {
+    for component in &cluster.components {
         let name = name_of(component.as_ref());
         for served in component.http_role().sites {
             match served.name.clone() {
+                Some(_) if served.routes.is_empty() => {}
                 Some(domain) => public.push((name, domain, served.routes)),
                 None => drop(proxies.insert(name, served)),
             }
         }
     }
-    let mut outages = BTreeSet::new();
-    for claim in claims {
-        let failures = failures(&topology, claim);
-        for (edge, domain, routes) in &public {
-            let needs = routes.iter().map(|route| {
-                let mut needs = BTreeSet::from([*edge]);
-                add_needs(&topology, declarations, &proxies, route, &mut needs);
-                (route.paths(), needs)
+    if claims.is_empty() || public.is_empty() {
+        return Vec::new();
+    }
+    let topology = Topology::of(site, declarations);
+    let failures = Vec::from_iter(claims.iter().map(|claim| failures(&topology, claim)));
+    let stopped = failures.iter().flatten().flat_map(|one| &one.stopped);
+    let dependents = BTreeSet::from_iter(stopped.copied()).into_iter();
+    let dependents = BTreeMap::from_iter(dependents.map(|name| (name, topology.dependents(name))));
+
+    let mut all = Vec::new();
+    for (edge, domain, routes) in public {
+        let addresses = dependents.keys().copied().filter(|name| {
+            let mut floating = declarations[*name].floating.iter();
+            floating.any(|address| address.group == *edge)
+        });
+        let entrance = BTreeSet::from_iter(addresses.chain([edge]));
+        let routes = Vec::from_iter(routes.iter().map(|route| {
+            let mut path = RequestPath::default();
+            path.follow(route, &proxies);
+            let needed = dependents.iter().filter(|(name, dependents)| {
+                let needs_it = |server: &&Name| server == *name || dependents.contains(*server);
+                entrance.contains(**name)
+                    || path.proxies.contains(**name)
+                    || path.servers.iter().any(needs_it)
             });
-            let needs = Vec::from_iter(needs);
-            for (lost, stopped) in &failures {
-                let down =
-                    Vec::from_iter(needs.iter().filter(|(_, own)| !own.is_disjoint(stopped)));
-                if down.is_empty() {
-                    continue;
-                }
-                let part = down.iter().filter(|_| down.len() < needs.len());
-                let causes = down.iter().flat_map(|(_, own)| own.intersection(stopped));
-                outages.insert(SiteOutage {
-                    edge: *edge,
-                    site: domain.clone(),
-                    lost: lost.clone(),
-                    routes: part.map(|(paths, _)| (*paths).to_owned()).collect(),
-                    causes: causes.copied().collect(),
-                });
-            }
+            let needed = BTreeSet::from_iter(needed.map(|(name, _)| *name));
+            (route.paths(), needed)
+        }));
+        for (&claim, failures) in claims.iter().zip(&failures) {
+            all.push(SiteClaim {
+                edge,
+                site: domain.clone(),
+                claim,
+                outages: outages(&routes, failures),
+            });
         }
+    }
+    all
+}
+
+/// `routes` has the paths of each route, and the components without which it fails.
+fn outages<'a>(
+    routes: &[(&str, BTreeSet<&'a Name>)],
+    failures: &[Failure<'a>],
+) -> Vec<SiteOutage<'a>> {
+    let mut outages: Vec<SiteOutage<'a>> = Vec::new();
+    for Failure { lost, stopped } in failures {
+        let down = routes.iter().map(|(paths, needed)| SiteOutage {
+            lost: lost.clone(),
+            route: Some((*paths).to_owned()),
+            causes: needed & stopped,
+        });
+        let mut down = Vec::from_iter(down.filter(|outage| !outage.causes.is_empty()));
+        if down.len() == routes.len() {
+            down = vec![SiteOutage {
+                lost: lost.clone(),
+                route: None,
+                causes: down.into_iter().flat_map(|one| one.causes).collect(),
+            }];
+        }
+        // What is down with one host is no news with a second.
+        down.retain(|outage| {
+            !outages.iter().any(|smaller| {
+                (smaller.route.is_none() || smaller.route == outage.route)
+                    && smaller.lost.iter().all(|domain| lost.contains(domain))
+            })
+        });
+        outages.extend(down);
     }
     outages
 }
 
-/// The failures within a claim that break a condition of an excepted component, each with those components.
-fn failures<'a>(
-    topology: &Topology<'a>,
-    claim: &Loss,
-) -> BTreeMap<Vec<Domain<'a>>, BTreeSet<&'a Name>> {
+/// Hosts or zones that fail together, and the excepted components that lose too many members with them.
+struct Failure<'a> {
+    lost: Vec<Domain<'a>>,
+    stopped: BTreeSet<&'a Name>,
+}
+
+/// The smallest first. It has every single host or zone, but of their combinations only one for each condition: all would be too many.
+fn failures<'a>(topology: &Topology<'a>, claim: &Loss) -> Vec<Failure<'a>> {
+    let kind = claim.domain;
     let excepted = topology
         .components()
         .filter(|name| claim.except.contains(*name));
     let conditions =
         excepted.flat_map(|name| topology.conditions(name).iter().map(move |one| (name, one)));
     let conditions = Vec::from_iter(conditions);
-    let mut losses = BTreeSet::from_iter(
-        topology
-            .domains(claim.domain)
-            .into_iter()
-            .map(|one| vec![one]),
-    );
-    for (_, condition) in &conditions {
-        let shares = topology.smallest_break(condition, claim.domain).into_iter();
-        let smallest = shares.map(|shares| Vec::from_iter(shares.iter().map(|share| share.domain)));
-        losses.extend(smallest.filter(|lost| (2..=claim.count).contains(&lost.len())));
+    let combinations = conditions.iter().filter_map(|(_, condition)| {
+        let shares = topology.smallest_break(condition, kind)?;
+        let mut lost = Vec::from_iter(shares.iter().map(|share| share.domain));
+        lost.sort();
+        (2..=claim.count).contains(&lost.len()).then_some(lost)
+    });
+    let combinations = BTreeSet::from_iter(combinations);
+    let single = topology.domains(kind).into_iter().map(|one| vec![one]);
+    let mut losses = Vec::from_iter(single.chain(combinations));
+    if let Some(zone) = &claim.named {
+        losses.retain(|lost| lost[..] == [Domain::Zone(zone.as_str())]);
     }
-    losses.retain(|lost| {
-        claim
-            .named
-            .as_ref()
-            .is_none_or(|zone| lost[..] == [Domain::Zone(zone.as_str())])
-    });
-    let each = losses.into_iter().filter_map(|lost| {
-        let broken = conditions
-            .iter()
-            .filter(|(_, one)| breaks(topology, one, claim.domain, &lost));
+    losses.sort_by_key(Vec::len);
+    let failures = losses.into_iter().filter_map(|lost| {
+        let breaks = |condition: &Condition<'a>| {
+            let members = condition.members.iter();
+            let left = members.filter(|member| !lost.contains(&topology.domain_of(member, kind)));
+            left.count() < condition.at_least
+        };
+        let broken = conditions.iter().filter(|(_, one)| breaks(one));
         let stopped = BTreeSet::from_iter(broken.map(|(name, _)| *name));
-        (!stopped.is_empty()).then_some((lost, stopped))
+        (!stopped.is_empty()).then_some(Failure { lost, stopped })
     });
-    each.collect()
+    failures.collect()
 }
 
-fn breaks<'a>(
-    topology: &Topology<'a>,
-    condition: &Condition<'a>,
-    kind: FailureDomain,
-    lost: &[Domain<'a>],
-) -> bool {
-    let members = condition.members.iter();
-    let left = members.filter(|member| !lost.contains(&topology.domain_of(member, kind)));
-    left.count() < condition.at_least
+/// Where the requests of a route go behind the edge.
+#[derive(Default)]
+struct RequestPath<'r> {
+    /// The cluster's own proxies. Of what such a proxy needs, only the routes that these requests can take count.
+    proxies: BTreeSet<&'r Name>,
+    servers: BTreeSet<&'r Name>,
 }
 
-/// Adds what the requests of a route need. Of a further proxy, only the routes that they can take count.
-fn add_needs<'a>(
-    topology: &Topology<'a>,
-    declarations: &'a Declarations,
-    proxies: &BTreeMap<&Name, HttpSite>,
-    route: &HttpRoute,
-    needs: &mut BTreeSet<&'a Name>,
-) {
-    let Some((server, _)) = declarations.get_key_value(&route.to.component) else {
-        return;
-    };
-    let Some(proxy) = proxies.get(server) else {
-        return needs.extend(topology.relies_on(server));
-    };
-    if needs.insert(server) {
-        let longer = proxy
-            .routes
-            .iter()
-            .filter(|next| next.path.starts_with(&route.path));
-        for next in longer.chain(proxy.route(&route.path)) {
-            add_needs(topology, declarations, proxies, next, needs);
+impl<'r> RequestPath<'r> {
+    fn follow(&mut self, route: &'r HttpRoute, proxies: &'r BTreeMap<&Name, HttpSite>) {
+        let mut next = vec![(route.path.as_str(), &route.to.component)];
+        let mut seen = BTreeSet::new();
+        while let Some((under, server)) = next.pop() {
+            let Some(proxy) = proxies.get(server) else {
+                self.servers.insert(server);
+                continue;
+            };
+            if !seen.insert((under, server)) {
+                continue;
+            }
+            self.proxies.insert(server);
+            let whole = proxy.candidates(under).into_iter().map(|one| (under, one));
+            let parts = proxy.prefix_routes().map(|one| (one.path.as_str(), one));
+            let parts = parts.filter(|(path, _)| path.starts_with(under));
+            next.extend(
+                whole
+                    .chain(parts)
+                    .map(|(path, one)| (path, &one.to.component)),
+            );
         }
     }
 }

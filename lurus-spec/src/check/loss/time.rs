@@ -1,7 +1,9 @@
 //! Compares each component's longest pause with the claimed failover time, and explains the sums.
 
+use std::collections::BTreeSet;
+
 use super::counterexample::except_call;
-use super::sites::site_outages;
+use super::sites::site_claims;
 use super::{TimedClaim, client_conditions, timed_claims};
 use crate::component::{Check, Cluster, Rule, View, seconds, ticked};
 use crate::product::rules::failover::pause_of;
@@ -86,9 +88,14 @@ fn in_time(view: &View<'_>, report: &mut Report) {
 pub fn explain_failover(cluster: &Cluster) -> String {
     let view = View::new(cluster);
     let mut text = String::new();
-    for outage in site_outages(&view.site, &view.by_component) {
-        let sentence = outage.sentence(outage.site.as_str());
-        text += &format!("{sentence}: the claim excepts {}\n", listed(&outage.causes));
+    let mut said = BTreeSet::new();
+    for one in site_claims(&view.site, &view.by_component) {
+        for outage in &one.outages {
+            let sentence = outage.sentence(one.site.as_str());
+            if said.insert(sentence.clone()) {
+                text += &format!("{sentence}: the claim excepts {}\n", listed(&outage.causes));
+            }
+        }
     }
     for (component, _) in &view.declared {
         let Some(pause) = pause_of(*component, &view.site) else {

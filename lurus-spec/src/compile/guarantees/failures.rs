@@ -1,11 +1,15 @@
 //! The failures that components survive, and what can be restored.
 
+use std::collections::BTreeSet;
+
 use super::Deployed;
-use crate::check::loss::{client_conditions, reached_by_lists, site_outages, survival_table};
+use crate::check::loss::{
+    SiteClaim, client_conditions, reached_by_lists, site_claims, survival_table,
+};
 use crate::check::recovery::is_lost_with;
 use crate::component::Checked;
 use crate::guarantees::{CLUSTER, Fact, Kind, Verb, Writer};
-use crate::model::Recovery;
+use crate::model::{Loss, Recovery};
 use crate::product::rules::failover::pause_of;
 use crate::words::listed;
 
@@ -32,11 +36,8 @@ pub(super) fn survival(checked: &Checked<'_>, all: &[Deployed<'_>], facts: &mut 
             Writer::new(facts, it.client, Kind::Survival).add(Verb::Notes, &text, &remark);
         }
     }
-    for outage in site_outages(&checked.site, &checked.declarations) {
-        let text = format!("that {}", outage.sentence("it"));
-        let remark = format!("the claim excepts {}", listed(&outage.causes));
-        let subject = format!("{}/{}", outage.edge, outage.site);
-        Writer::new(facts, subject, Kind::Survival).add(Verb::Notes, &text, &remark);
+    for site in site_claims(&checked.site, &checked.declarations) {
+        of_site(&site, facts);
     }
     let by_lists = reached_by_lists(&checked.site, &checked.declarations);
     for row in survival_table(checked) {
@@ -69,12 +70,43 @@ pub(super) fn survival(checked: &Checked<'_>, all: &[Deployed<'_>], facts: &mut 
         }
         let claims = cluster.survives.iter().map(|claim| &claim.value);
         for claim in claims.filter(|claim| !claim.except.contains(&row.component)) {
-            let (domain, count) = (claim.domain, claim.count);
-            own.ensures(&match &claim.named {
-                Some(name) => format!("the claim to survive the failure of {domain} {name}"),
-                None => format!("the claim to survive {domain} failures >= {count}"),
-            });
+            own.ensures(&claimed(claim, claim.count));
         }
+    }
+}
+
+/// The protection of a claim, for so many failures.
+fn claimed(claim: &Loss, count: usize) -> String {
+    let domain = claim.domain;
+    match &claim.named {
+        Some(name) => format!("the claim to survive the failure of {domain} {name}"),
+        None => format!("the claim to survive {domain} failures >= {count}"),
+    }
+}
+
+/// An outage is only noted, and what the site survives is ensured. As an exposure, an outage would weaken when it is first stated:
+/// with the first claim, with a wider one, or after an upgrade from a release that said nothing about sites.
+fn of_site(site: &SiteClaim<'_>, facts: &mut Vec<Fact>) {
+    let (claim, outages) = (site.claim, &site.outages);
+    let subject = format!("{}/{}", site.edge, site.site);
+    let mut own = Writer::new(facts, subject, Kind::Survival);
+    for outage in outages {
+        own.notes(&format!("that {}", outage.sentence("it")));
+    }
+    let smallest = outages.first();
+    let survived = smallest.map_or(claim.count, |outage| outage.lost.len() - 1);
+    if survived > 0 {
+        own.ensures(&claimed(claim, survived));
+    }
+    if claim.named.is_none() {
+        let alone = outages.iter().filter(|outage| outage.lost.len() == 1);
+        let alone = BTreeSet::from_iter(alone.map(|outage| outage.lost[0].to_string()));
+        let text = format!(
+            "{}s that can stop it alone <= {}",
+            claim.domain,
+            alone.len()
+        );
+        own.add(Verb::Ensures, &text, &listed(alone));
     }
 }
 
