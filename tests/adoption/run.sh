@@ -35,6 +35,9 @@ install_from_packages() {
     for package in "$scratch"/packed/package/*.crate; do
         name=$(basename "$package" .crate)
         tar -xzf "$package" -C "$scratch/registry"
+        cmp LICENSE "$scratch/registry/$name/LICENSE"
+        cmp xtask/lurus/README.md "$scratch/registry/$name/README.md"
+        grep -q '^keywords = ' "$scratch/registry/$name/Cargo.toml"
         printf '{"files":{},"package":"%s"}' "$(sha256sum "$package" | cut -d' ' -f1)" >"$scratch/registry/$name/.cargo-checksum.json"
     done
     mkdir "$scratch/home"
@@ -68,6 +71,8 @@ expect "lurus new shop" lurus
 expect "cannot be one" lurus new "My Shop"
 expect "nothing was written" lurus new other --lurus 99.0.0
 expect "clone of Lurus" lurus new other --lurus /
+cp "$scratch/tools/bin/lurus" copied
+expect "name the source of Lurus" ./copied new other
 [[ ! -e other ]]
 lurus new shop
 cd shop

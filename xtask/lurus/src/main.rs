@@ -88,7 +88,7 @@ fn main() -> ExitCode {
 fn make(new: &New) -> Result<(), String> {
     let source = match &new.lurus {
         Some(text) => Source::parse(text)?,
-        None => Source::of_this_program(),
+        None => Source::of_this_program()?,
     };
     let layout = Layout {
         one_server: new.hosts == "1",

@@ -27,6 +27,11 @@ pub(crate) enum Source {
 /// The folder of this package in a clone.
 const IN_CLONE: &str = "xtask/lurus";
 
+/// How cargo's record names the default registry, also behind a mirror.
+const CRATES_IO: &str = "registry+https://github.com/rust-lang/crates.io-index";
+
+const VERSION: &str = env!("CARGO_PKG_VERSION");
+
 impl Source {
     /// Reads the value of `--lurus`.
     pub(crate) fn parse(text: &str) -> Result<Source, String> {
@@ -62,7 +67,9 @@ impl Source {
     }
 
     /// The source of this program, which `cargo install` records beside the folder of programs.
-    pub(crate) fn of_this_program() -> Source {
+    ///
+    /// There is no fallback: whoever owns the name `lurus` in a registry would get to run code in the new repository.
+    pub(crate) fn of_this_program() -> Result<Source, String> {
         let installed = env::current_exe().ok().and_then(|program| {
             let root = program.parent()?.parent()?;
             let notes = fs::read_to_string(root.join(".crates.toml")).ok()?;
@@ -73,8 +80,11 @@ impl Source {
             let folder = PathBuf::from(env::var_os("CARGO_MANIFEST_DIR")?);
             is_lurus(&folder).then_some(Source::Folder(folder))
         };
-        let version = || Source::Version(env!("CARGO_PKG_VERSION").to_owned());
-        installed.or_else(in_clone).unwrap_or_else(version)
+        installed.or_else(in_clone).ok_or_else(|| {
+            "nothing was written: cargo has no record that this program came from crates.io, a git repository or a clone\n\n\
+             name the source of Lurus with `--lurus URL#TAG` or `--lurus FOLDER`; `lurus new --help` has examples"
+                .to_owned()
+        })
     }
 
     /// Where people find the files that are in no package, as a part of a sentence in Markdown.
@@ -134,17 +144,18 @@ fn is_lurus(folder: &Path) -> bool {
 fn noted(notes: &str) -> Option<Source> {
     let table = DeTable::parse(notes).ok()?.into_inner();
     let packages = table.get("v1")?.get_ref().as_table()?;
-    let key = packages
+    // A record of another version is that of a program which this one was copied over.
+    let own = format!("lurus {VERSION} (");
+    let source = packages
         .keys()
-        .find_map(|key| key.get_ref().strip_prefix("lurus "))?;
-    let (version, source) = key.split_once(" (")?;
+        .find_map(|key| key.get_ref().strip_prefix(own.as_str()))?;
     let source = source.strip_suffix(')')?;
     if let Some(path) = source.strip_prefix("path+file://") {
         let path = path.split('#').next()?.replace("%20", " ");
         return Some(Source::Folder(path.into()));
     }
     let Some(address) = source.strip_prefix("git+") else {
-        return Some(Source::Version(version.to_owned()));
+        return (source == CRATES_IO).then(|| Source::Version(VERSION.to_owned()));
     };
     let (address, rev) = address.split_once('#')?;
     let (url, query) = address.split_once('?').unwrap_or((address, ""));
@@ -164,13 +175,13 @@ mod tests {
     fn what_cargo_noted_becomes_the_line_of_a_manifest() {
         let said = |source: &str| {
             let notes = format!(
-                "[v1]\n\"b 1.0.0 (x)\" = [\"b\"]\n\"lurus 0.2.0 ({source})\" = [\"lurus\"]\n"
+                "[v1]\n\"b 1.0.0 (x)\" = [\"b\"]\n\"lurus {VERSION} ({source})\" = [\"lurus\"]\n"
             );
             noted(&notes).unwrap().to_string()
         };
         assert_eq!(
             said("registry+https://github.com/rust-lang/crates.io-index"),
-            "version = \"0.2.0\""
+            format!("version = \"{VERSION}\"")
         );
         assert_eq!(
             said("git+https://example.com/lurus.git?tag=v0.2.0#0123456789abcdef"),
@@ -181,6 +192,21 @@ mod tests {
             "git = \"file:///srv/lurus\", rev = \"0123456789abcdef\""
         );
         assert_eq!(said("path+file:///a b/lurus"), "path = \"/a b/lurus\"");
+    }
+
+    #[test]
+    fn nothing_else_leads_to_the_default_registry() {
+        for key in [
+            format!("lurus {VERSION} (sparse+https://registry.example.com/)"),
+            format!("lurus {VERSION} (registry+https://example.com/index)"),
+            format!("lurus 0.2.0 ({CRATES_IO})"),
+        ] {
+            assert_eq!(
+                noted(&format!("[v1]\n\"{key}\" = [\"lurus\"]\n")),
+                None,
+                "{key}"
+            );
+        }
     }
 
     #[test]
