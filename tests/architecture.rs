@@ -116,7 +116,7 @@ const SECRETS: [(&str, &str); 2] = [
     (
         "secrets",
         "advice file scope form declared store lines copies filled distribute earlier logins value certificate provided backup tls migrations hosts \
-         guard fingerprint sealed scratch keep fetch set rotation",
+         guard fingerprint sealed scratch list keep fetch set rotation",
     ),
     (
         "secrets/sealed",

@@ -106,7 +106,7 @@ fn a_review_shows_changed_readers_and_sealed_files() {
     for member in 1..=5 {
         write(&format!("provided/tls.d/{member}/tls.key.age"), "1");
     }
-    for how in ["--summary", "--markdown", "--cluster small"] {
+    for how in ["--summary", "--markdown", "small"] {
         place
             .run(&format!("diff --base main {how}"), 0)
             .says("small: reader added: …dddddddddddddddd ci\n")
@@ -120,9 +120,7 @@ fn a_review_shows_changed_readers_and_sealed_files() {
             .hides("nothing changes")
             .hides("None:");
     }
-    place
-        .run("diff --base main --cluster minimal", 0)
-        .hides("small");
+    place.run("diff minimal --base main", 0).hides("small");
 }
 
 #[test]

@@ -169,10 +169,10 @@ fn a_cluster_that_is_described_no_more_had_data() {
         .says("other/local: nothing uses volume data any more")
         .says("run `cargo xtask gen --allow-danger=other`");
     place
-        .run("gen --cluster other", 2)
+        .run("gen other", 2)
         .says("to delete its generated files, run `cargo xtask gen --allow-danger=other`");
     // It is none of the only cluster that is asked for.
-    place.run("gen --cluster minimal", 0);
+    place.run("gen minimal", 0);
     place
         .run("gen --allow-danger=othr", 2)
         .says("did you mean `other`?");
@@ -207,7 +207,7 @@ fn a_version_is_not_moved_farther_than_its_data() {
     ] {
         let now = as_if_said(&place, &format!("image {image}"), before);
         place
-            .run("gen --cluster minimal", 1)
+            .run("gen minimal", 1)
             .says(&format!("image {image} {before} → {now}"))
             .says("--> spec/images.toml:")
             .says("`rollout` refuses this even if it is allowed")
@@ -217,10 +217,10 @@ fn a_version_is_not_moved_farther_than_its_data() {
     // The program takes one step at a time, but none back.
     as_if_said(&place, "image etcd", "quay.io/coreos/etcd:v3.4.30");
     place
-        .run("gen --cluster minimal", 1)
+        .run("gen minimal", 1)
         .says("no way back")
         .hides("`rollout` refuses");
-    place.run("gen --cluster minimal --allow-danger", 0);
+    place.run("gen minimal --allow-danger", 0);
 }
 
 #[test]
@@ -232,13 +232,13 @@ fn members_that_remember_each_other_do_not_all_move_unasked() {
         place.rename(&path, "10.0.1.", "10.5.1.");
     }
     place
-        .run("gen --cluster minimal", 1)
+        .run("gen minimal", 1)
         .says("--> spec/minimal.toml:")
         .says("host node-1 address 10.5.1.11 on data → 10.0.1.11 on data")
         .says("minimal/hosts/node-3: etcd-3 (command, healthcheck): ")
         .says("--peer-urls=http://10.5.1.13:2380,http://10.0.1.13:2380");
     place
-        .run("diff --cluster minimal --summary", 1)
+        .run("diff minimal --summary", 1)
         .says("  3  node-3, with everything on it\n")
         .hides("etcd: node-1 (");
 }
@@ -270,11 +270,11 @@ fn a_host_keeps_its_data_under_another_name() {
     let text = text.replace("lurus.host: node-1", "lurus.host: first");
     place.leave_behind(&compose, &text);
     place
-        .run("diff --cluster small --summary", 1)
+        .run("diff small --summary", 1)
         .says("host node-1 name first → node-1 (spec/minimal.toml:")
         .hides("nothing uses volume")
         .hides("starts empty");
-    place.run("gen --cluster small", 0);
+    place.run("gen small", 0);
     assert!(!place.path(before).exists());
     place.run("gen", 0).says("fresh: ");
 }
@@ -299,7 +299,7 @@ fn a_user_that_is_gone_loses_its_login() {
     place.rename("minimal/settings.txt", role, &user);
     place.rename("minimal/README.md", "minimal", "shop");
     place
-        .run("diff --cluster minimal --summary", 1)
+        .run("diff minimal --summary", 1)
         .says("removed: anna; anna loses its login and its described privileges; ");
 }
 
@@ -340,10 +340,7 @@ fn consent_counts_only_for_the_branch_that_gives_it() {
     place.write("minimal/.env", "");
     let danger = || {
         let json = place
-            .run(
-                "diff --cluster minimal --base main --message-format json",
-                0,
-            )
+            .run("diff minimal --base main --message-format json", 0)
             .out;
         serde_json::from_str::<serde_json::Value>(&json).unwrap()["dangers"][0].take()
     };
@@ -352,17 +349,14 @@ fn consent_counts_only_for_the_branch_that_gives_it() {
         as_if_said(&place, "component clickhouse retention", "90d");
         place.commit();
         assert_eq!(danger()["allowed"], false);
-        place.run("gen --cluster minimal", 1);
+        place.run("gen minimal", 1);
         place
-            .run(
-                &format!("gen --cluster minimal --allow-danger --reason {reason}"),
-                0,
-            )
+            .run(&format!("gen minimal --allow-danger --reason {reason}"), 0)
             .says("consent/minimal/clickhouse-retention-");
         assert_eq!(danger()["reason"], reason);
     }
     place.run("gen --check", 0);
     fs::write(place.path("../consent/minimal/mine.allow"), "allow all\n").unwrap();
-    let end = place.command("gen --cluster minimal").output().unwrap();
+    let end = place.command("gen minimal").output().unwrap();
     assert!(String::from_utf8_lossy(&end.stderr).contains("mine.allow:1: "));
 }

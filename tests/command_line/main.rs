@@ -2,6 +2,7 @@
 
 mod base;
 mod changed_defaults;
+mod conventions;
 mod daily;
 mod danger;
 mod default_target;
@@ -27,11 +28,14 @@ fn wrong_use_ends_with_2() {
     let place = Place::empty();
     place.run("", 2);
     place.run("gne", 2);
-    place.run("gen --cluster", 2);
+    place.run("gen --reason", 2);
     for command in [
-        "gen --cluster minmal",
-        "diff --cluster minmal",
+        "gen minmal",
+        "diff minmal",
+        "check minmal",
+        "verify minmal",
         "secrets minmal",
+        "secrets list minmal",
         "graph minmal",
         "up minmal",
         "down minmal",

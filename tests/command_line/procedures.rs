@@ -243,7 +243,7 @@ fn a_site_is_not_restored_with_a_new_key_unasked() {
     let bank = Bank::new();
     let run = |typed: &str, code| End::of(bank.command(typed).env("DATA_KEY", "1"), code);
     let restore = "restore bank --site --confirm bank";
-    run("gen --cluster bank", 0);
+    run("gen bank", 0);
     bank.0.write("bank/.env", "# Written from memory.\n");
     run(restore, 1)
         .says("DATA_KEY=…")

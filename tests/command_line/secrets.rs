@@ -4,6 +4,7 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 use std::process::Command;
 
+use crate::conventions::rows;
 use crate::place::{CONFIG, End, Place};
 
 pub(crate) const STORE: &str = "minimal/.env";
@@ -42,6 +43,37 @@ fn secrets_are_made_once() {
     place.run("gen --check", 0);
     assert_eq!(place.read(STORE), store);
     assert_eq!(place.mode(STORE), 0o600);
+}
+
+#[test]
+fn the_list_shows_states_and_no_value() {
+    let place = Place::empty();
+    let run = |typed: &str, code| End::of(place.command(typed).env("TEAM", "shop"), code);
+    let state = |target: &str, name: &str| {
+        let rows = rows(&run(
+            &format!("secrets list shop --on {target} --message-format json"),
+            0,
+        ));
+        rows.iter().find(|row| row["name"] == name).expect(name)["state"].clone()
+    };
+    run("secrets list shop", 0).says("`cargo xtask secrets shop --on hosts` creates");
+    assert!(!place.dir().exists());
+
+    let store = "DATA_KEY=hunter2\nMAIL_TOKEN=\nCACHE_PASSWORD=hunter3\n\
+        # Old value, needed until `cargo xtask secrets rotate shop --on hosts` has ended: CACHE_PASSWORD=hunter4\n";
+    place.write("shop/.env", store);
+    assert_eq!(state("hosts", "DATA_KEY"), "set");
+    assert_eq!(state("hosts", "MAIL_TOKEN"), "missing");
+    assert_eq!(state("hosts", "CACHE_PASSWORD"), "rotating");
+    assert_eq!(state("local", "DATA_KEY"), "missing");
+    run("secrets list shop", 0)
+        .says("third-party")
+        .hides("hunter");
+    run("secrets list shop --message-format json", 0).hides("hunter");
+    assert_eq!(place.read("shop/.env"), store);
+
+    place.write("shop/.env", "export DATA_KEY=hunter2\n");
+    run("secrets list shop", 1).says("line 1").hides("hunter");
 }
 
 #[test]

@@ -167,10 +167,10 @@ fn one_cluster_leaves_the_others_alone() {
     place.leave_behind("other/local/x.conf", "x\n");
     place.write(CONFIG, "edited\n");
     place
-        .run("gen --cluster minimal --check", 1)
-        .says("cargo xtask gen --cluster minimal\n")
+        .run("gen minimal --check", 1)
+        .says("cargo xtask gen minimal\n")
         .hides("other/");
-    place.run("gen --cluster minimal", 0).hides("other/");
+    place.run("gen minimal", 0).hides("other/");
     assert_eq!(place.read("other/local/x.conf"), "x\n");
     // It is still known as written by gen, so that a run for all clusters removes it.
     place.run("gen", 0).says("  removed other/local/x.conf\n");

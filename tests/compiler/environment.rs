@@ -12,7 +12,7 @@ use crate::command;
 fn written(prepare: impl FnOnce(&mut Command)) -> BTreeMap<String, Vec<u8>> {
     let root = tempfile::tempdir().unwrap();
     let dir = root.path().join("generated");
-    let mut command = command(&dir, &["gen", "--cluster", "minimal"]);
+    let mut command = command(&dir, &["gen", "minimal"]);
     prepare(&mut command);
     let output = command.output().unwrap();
     assert!(

@@ -33,7 +33,7 @@ fn add(repository: &Repository, release: Release, clusters: &str) {
 /// `reason` is that of the consent to the newer Redis.
 fn assert_every_consent_counts(release: Release, reason: &str) {
     let repository = with_older_redis(release);
-    let diff = "xtask diff --cluster shop --base HEAD --deny-dangers";
+    let diff = "xtask diff shop --base HEAD --deny-dangers";
     repository.run(diff, 1);
     add(&repository, release, "shop queue");
     let said = repository.run(diff, 0);

@@ -49,7 +49,7 @@ fn the_history_has_every_field_that_it_had() {
         lines.map(|line| line.parse().unwrap()).collect()
     };
     let released = parse(include_str!("87ff35ca/state/history.jsonl"));
-    let today = parse(&on_hosts(V0_4, "history shop --json", 0));
+    let today = parse(&on_hosts(V0_4, "history shop --message-format json", 0));
     assert_eq!((released.len(), today.len()), (2, 2));
     for (released, today) in released.iter().zip(&today) {
         for (field, value) in released.as_object().unwrap() {

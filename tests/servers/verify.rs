@@ -200,7 +200,7 @@ fn an_empty_directory_is_no_success() {
 /// The files for one engine, and the system files of the host that makes backups.
 fn copy() -> TempDir {
     let (all, to) = (TempDir::new().unwrap(), TempDir::new().unwrap());
-    let written = command(all.path(), &["gen", "--cluster", "minimal"]).output();
+    let written = command(all.path(), &["gen", "minimal"]).output();
     assert!(written.unwrap().status.success());
     for part in ["minimal/local", "minimal/hosts/node-2/system"] {
         fs::create_dir_all(to.path().join(part).parent().unwrap()).unwrap();

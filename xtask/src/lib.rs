@@ -33,9 +33,9 @@ use lurus_spec::component::Cluster;
 
 use crate::commands::{diff, e2e, explain, r#gen, graph, local, options, pins, status, verify};
 pub use crate::program::again::start_over;
-use crate::program::help;
 pub use crate::program::tool;
 use crate::program::tool::Tool;
+use crate::program::{completions, guesses, help};
 use crate::repo::alias;
 pub use crate::repo::change;
 use crate::repo::change::Change;
@@ -114,6 +114,7 @@ enum Command {
     Maintenance(commands::reboot::Service),
     E2e(e2e::Arguments),
     Verify(verify::Arguments),
+    Completions(completions::Arguments),
 }
 
 /// Runs the command that the arguments of the process name. `tools` are those that are built into this program; others are
@@ -135,8 +136,11 @@ fn parse(spec: Spec, arguments: impl Iterator<Item = OsString>) -> CommandLine {
     {
         command = target.make_default(command);
     }
-    CommandLine::from_arg_matches(&command.get_matches_from(arguments))
-        .unwrap_or_else(|error| error.exit())
+    let words = Vec::from_iter(arguments);
+    command
+        .try_get_matches_from(&words)
+        .and_then(|matches| CommandLine::from_arg_matches(&matches))
+        .unwrap_or_else(|error| guesses::corrected(error, &words, spec.clusters).exit())
 }
 
 fn dispatch(
@@ -197,6 +201,7 @@ fn perform(
         Command::Maintenance(arguments) => commands::reboot::maintenance(workspace, &arguments),
         Command::E2e(arguments) => e2e::run(workspace, tools, &arguments),
         Command::Verify(arguments) => verify::run(workspace, &arguments),
+        Command::Completions(arguments) => completions::run(CommandLine::command(), &arguments),
     }
 }
 
@@ -205,5 +210,24 @@ mod tests {
     #[test]
     fn the_command_line_is_consistent() {
         <super::CommandLine as clap::CommandFactory>::command().debug_assert();
+    }
+
+    #[test]
+    fn the_cluster_is_the_first_argument() {
+        let root = <super::CommandLine as clap::CommandFactory>::command();
+        let verbs = root.get_subcommands().flat_map(|one| one.get_subcommands());
+        let others = root.get_subcommands().chain(verbs).filter(|command| {
+            let first = command
+                .get_positionals()
+                .next()
+                .map(|first| first.get_id().as_str());
+            // `secrets` has `words`, and `copy` begins with its source cluster.
+            !matches!(first, Some("cluster" | "words" | "source"))
+        });
+        assert_eq!(
+            Vec::from_iter(others.map(clap::Command::get_name)),
+            ["explain", "options", "pins", "set-image", "completions"],
+            "only these are about no single cluster"
+        );
     }
 }

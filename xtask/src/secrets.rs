@@ -23,6 +23,7 @@ pub(crate) mod guard;
 pub(crate) mod hosts;
 mod keep;
 mod lines;
+pub(crate) mod list;
 pub(crate) mod logins;
 mod migrations;
 pub(crate) mod provided;

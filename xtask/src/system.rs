@@ -3,6 +3,7 @@
 pub(crate) mod account;
 pub(crate) mod environment;
 pub(crate) mod expected;
+pub(crate) mod format;
 pub(crate) mod images;
 pub(crate) mod interrupt;
 pub(crate) mod neighbours;

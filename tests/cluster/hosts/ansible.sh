@@ -184,7 +184,7 @@ raised_limit() {
     done
     eventually is_clean
     grep -F "deployed" <(is_clean) | grep -F "$(git -C "$work" rev-parse --short=7 HEAD)" || fail "status does not show the playbook's commit"
-    lurus history shop --json >"$work/history"
+    lurus history shop --message-format json >"$work/history"
     [ "$(jq -rs '.[0] | .result, .commit.hash' "$work/history" | xargs)" = "done $(git -C "$work" rev-parse HEAD)" ] || fail "the history lacks the commit: $(<"$work/history")"
     [ "$(grep -c "$(git -C "$work" rev-parse HEAD)" "$work/history")" = 1 ] || fail "one play has several entries"
 }

@@ -2,7 +2,7 @@
 
 use std::process::Stdio;
 
-use clap::{Args, ValueEnum};
+use clap::Args;
 use lurus_spec::Compiled;
 use lurus_spec::check::check_accepted;
 use lurus_spec::model::Accepted;
@@ -14,6 +14,7 @@ use crate::repo::cargo::{Metadata, no_cargo};
 use crate::repo::description::{clusters, found, judge_in, rules, summary};
 use crate::repo::workspace::Workspace;
 use crate::secrets::sealed;
+use crate::system::format::Format;
 use crate::system::outcome::{Failure, Verdict};
 use crate::system::terminal::{ERROR, GOOD, WARNING, count, eprint, print};
 
@@ -22,6 +23,7 @@ use crate::system::terminal::{ERROR, GOOD, WARNING, count, eprint, print};
 #[command(after_help = "\
 Examples:
   cargo xtask check
+  cargo xtask check shop
   cargo xtask check --accepted
   cargo xtask check --deny-warnings
   cargo xtask check --message-format json
@@ -31,7 +33,9 @@ rust-analyzer can show findings on the lines of spec/ that cause them: set its
 messages of all other crates:
   cargo run --quiet --bin xtask --message-format=json -- check --message-format json --rustc")]
 pub(crate) struct Arguments {
-    /// The format of the findings
+    /// The cluster's name [default: every cluster]
+    cluster: Option<String>,
+    /// The format; `json` prints a line for each finding, as cargo does for the messages of rustc
     #[arg(long, value_name = "FORMAT", value_enum, default_value_t = Format::Human)]
     message_format: Format,
     /// Also show the warnings that the description accepts, each with its reason
@@ -45,22 +49,17 @@ pub(crate) struct Arguments {
     rustc: bool,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-enum Format {
-    /// Text with the lines of spec/, on standard error
-    Human,
-    /// One line of JSON for each finding, in the format of cargo's rustc messages, on standard output
-    Json,
-}
-
 pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdict, Failure> {
     let is_sound = !arguments.rustc || rustc(workspace, arguments.message_format)?;
+    let named = clusters(workspace, arguments.cluster.as_deref())?;
+    // Some rules compare a cluster with the others.
     let clusters = clusters(workspace, None)?;
-    let judged = judge_in(workspace, &clusters);
+    let mut judged = judge_in(workspace, &clusters);
+    judged.retain(|(cluster, ..)| named.iter().any(|one| one.name.value == cluster.name.value));
     let mut found = found(&judged);
     let compiled: Vec<&Compiled> = judged.iter().filter_map(|(.., one)| one.as_ref()).collect();
-    // The warnings of a cluster with errors are not complete yet, so its accepted warnings cannot be checked.
-    if compiled.len() == judged.len() {
+    // Clusters may share an `.accept(…)`, so only the warnings of all of them show that it is unused.
+    if compiled.len() == clusters.len() {
         let accepted: Vec<_> = compiled.iter().map(|one| &one.accepted[..]).collect();
         found.extend(check_accepted(&accepted));
     }
@@ -86,7 +85,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
                 eprint(&compiled.map_or_default(unreachable));
             }
             if found.is_empty() && of_secrets.is_empty() {
-                let checked = count(clusters.len(), "cluster");
+                let checked = count(judged.len(), "cluster");
                 print(&format!("{GOOD}fine:{GOOD:#} {checked}, no findings\n"))?;
             }
         }

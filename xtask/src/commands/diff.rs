@@ -2,7 +2,7 @@
 //! no files.
 
 use anstyle::{AnsiColor, Style};
-use clap::{Args, ValueEnum};
+use clap::Args;
 use lurus_spec::Compiled;
 
 use crate::changes::danger::Consents;
@@ -15,6 +15,7 @@ use crate::repo::description::{self, Warnings};
 use crate::repo::sync::{Before, FileDiff};
 use crate::repo::workspace::Workspace;
 use crate::secrets;
+use crate::system::format::Format;
 use crate::system::outcome::{Failure, Verdict};
 use crate::system::terminal::{ERROR, GOOD, HEADING, WARNING, count, eprint, print};
 
@@ -24,28 +25,27 @@ use crate::system::terminal::{ERROR, GOOD, HEADING, WARNING, count, eprint, prin
 Examples:
   cargo xtask diff                                 as much as fits on a screen
   cargo xtask diff --full | less
-  cargo xtask diff --cluster shop --summary
+  cargo xtask diff shop --summary
   cargo xtask diff --base origin/main              what a branch changes, even if gen has already written it
   cargo xtask diff --base origin/main --markdown   the same, as a comment for its pull request
   cargo xtask diff --base origin/main --message-format json
 
 After the files, diff lists the guarantees that weaken, the dangers to data, what users will feel, and every changed setting:
-  Settings of minimal
-      nats memory 512MiB → 1GiB (spec/minimal.rs:61)
+  Settings of shop
+      nats memory 512MiB → 1GiB (spec/lib.rs:61)
 
 Then the steps that each target and host needs:
-  minimal/local
+  shop/local
      recreate  nats-1..nats-3 (mem_limit)
        reload  haproxy-1..haproxy-3 (haproxy.cfg): sh -c 'kill -USR2 1'
 
 Last, the order in which to update the hosts, with the members that are recreated:
-  minimal/hosts is updated in this order, one host at a time; `cargo xtask rollout minimal` does it
+  shop/hosts is updated in this order, one host at a time; `cargo xtask rollout shop` does it
             1  nats: node-1 (nats-1), node-2 (nats-2), node-3 (nats-3)
 
 The exit code is 1 if something would change. With --base it is 0, unless the comparison fails, or --deny-dangers finds a danger.")]
 pub(crate) struct Arguments {
-    /// Compare only this cluster
-    #[arg(long, value_name = "NAME")]
+    /// The cluster's name [default: every cluster]
     cluster: Option<String>,
     /// Show the changed lines of every file, and the whole summary
     #[arg(long, conflicts_with_all = ["summary", "markdown"])]
@@ -65,18 +65,10 @@ pub(crate) struct Arguments {
     /// Fail if a danger has no consent since that commit, because rollout would refuse it
     #[arg(long, requires = "base")]
     deny_dangers: bool,
-    /// The format of the report
+    /// The format; `json` prints the whole report as one line
     #[arg(long, value_name = "FORMAT", value_enum, default_value_t = Format::Human)]
     #[arg(conflicts_with = "markdown")]
     message_format: Format,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-enum Format {
-    /// Text
-    Human,
-    /// The whole report as one line of JSON
-    Json,
 }
 
 pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdict, Failure> {

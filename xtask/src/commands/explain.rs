@@ -12,10 +12,12 @@ use lurus_spec::model::SettingRecord;
 use lurus_spec::plan::internal::Derived;
 use lurus_spec::plan::{Cost, Member, Plan, Workload};
 use lurus_spec::report::nearest;
+use serde_json::json;
 
 use crate::changes::key::of_key;
 use crate::repo::description::{self, Warnings, rules};
 use crate::repo::workspace::Workspace;
+use crate::system::format::{Format, json_lines};
 use crate::system::outcome::{Failure, Verdict};
 use crate::system::terminal::{HEADING, WIDTH, print, wrap};
 
@@ -26,18 +28,22 @@ Examples:
   cargo xtask explain                  list all rules
   cargo xtask explain L0204            what the rule requires, why, and how to fix a violation
   cargo xtask explain failover         how long each store pauses when a host is lost
-  cargo xtask explain generated/minimal/local/docker-compose.nats-cluster.yml:12
+  cargo xtask explain generated/shop/local/docker-compose.yml:12
                                        which service reads the line, what changing it costs,
                                        and where in spec/ it comes from")]
 pub(crate) struct Arguments {
     /// The code of a rule, `failover`, or a generated file with an optional line number
     #[arg(value_name = "CODE | failover | FILE[:LINE]")]
     what: Option<String>,
+    /// The format; `json` prints a line for each rule of the list
+    #[arg(long, value_name = "FORMAT", value_enum, default_value_t = Format::Human)]
+    #[arg(conflicts_with = "what")]
+    message_format: Format,
 }
 
 pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdict, Failure> {
     let text = match &arguments.what {
-        None => list(workspace),
+        None => list(workspace, arguments.message_format),
         Some(what) if what == "failover" => failover(workspace)?,
         // A rule's code contains neither character, and every generated file contains at least one of them.
         Some(what) if what.contains(['/', '.']) => file(workspace, what)?,
@@ -47,11 +53,21 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     Ok(Verdict::Fine)
 }
 
-fn list(workspace: &Workspace) -> String {
-    rules(workspace)
-        .iter()
-        .map(|rule| format!("{HEADING}{}{HEADING:#}  {}\n", rule.code, rule.ensures))
-        .collect()
+fn list(workspace: &Workspace, format: Format) -> String {
+    let rules = rules(workspace).into_iter();
+    match format {
+        Format::Human => rules
+            .map(|rule| format!("{HEADING}{}{HEADING:#}  {}\n", rule.code, rule.ensures))
+            .collect(),
+        Format::Json => json_lines(rules.map(|rule| {
+            json!({
+                "code": rule.code,
+                "summary": rule.ensures,
+                "explanation": rule.explain,
+                "source": rule.source,
+            })
+        })),
+    }
 }
 
 const NEVER_COUNTED: &str = "No sum counts requests that were under way on the lost host, the edge's checks of instances, DNS, \

@@ -24,7 +24,7 @@ use crate::system::terminal::{ERROR, GOOD, WARNING, count, eprint, print};
 #[command(after_help = "\
 Examples:
   cargo xtask gen                      write the files of every cluster
-  cargo xtask gen --cluster shop       write only the files of shop
+  cargo xtask gen shop                 write only the files of shop
   cargo xtask gen --check              write nothing; the exit code is 1 if a file does not match spec/
   cargo xtask gen --allow-danger=shop  also write changes that lose data of shop; read `cargo xtask diff` first
 
@@ -33,8 +33,7 @@ that may have been deployed, for example another name for a volume. Files that g
 
 --allow-danger records each such change in consent/. Commit that folder too: rollout refuses a danger that it does not have.")]
 pub(crate) struct Arguments {
-    /// Compile only this cluster, and leave the files of the others as they are
-    #[arg(long, value_name = "NAME")]
+    /// The cluster's name; the files of the others stay as they are [default: every cluster]
     cluster: Option<String>,
     /// Write nothing; list the files that are stale, missing or stray
     #[arg(long)]
@@ -136,7 +135,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
             )
         }
         Outcome::Stale(changes) => {
-            let cluster = cluster.map_or_default(|name| format!(" --cluster {name}"));
+            let cluster = cluster.map_or_default(|name| format!(" {name}"));
             format!(
                 "{}{ERROR}stale:{ERROR:#} {folder} does not match spec/: {} stale, {} missing, {} stray; to update it:\n  cargo xtask gen{cluster}\n",
                 list(

@@ -7,6 +7,7 @@ use clap::Args;
 use crate::observe::history::{Entry, History};
 use crate::operations::members::{Running, Where};
 use crate::repo::workspace::Workspace;
+use crate::system::format::Format;
 use crate::system::outcome::{Failure, Verdict};
 use crate::system::target::On;
 use crate::system::terminal::{ERROR, GOOD, print};
@@ -16,7 +17,7 @@ use crate::system::terminal::{ERROR, GOOD, print};
 #[command(after_help = "\
 Examples:
   cargo xtask history shop
-  cargo xtask history shop -n 1 --json
+  cargo xtask history shop -n 1 --message-format json
 
 The hosts record each rollout, rotation, restart, reboot and maintenance. If a host does not
 answer, the entries of the others are listed, and the exit code is 1.")]
@@ -26,9 +27,9 @@ pub(crate) struct Arguments {
     /// How many entries to list
     #[arg(long, short = 'n', value_name = "COUNT", default_value_t = 20)]
     limit: usize,
-    /// Print one line of JSON for each entry
-    #[arg(long)]
-    json: bool,
+    /// The format; `json` prints a line for each entry
+    #[arg(long, value_name = "FORMAT", value_enum, default_value_t = Format::Human)]
+    message_format: Format,
 }
 
 pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdict, Failure> {
@@ -42,9 +43,9 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     let answers = History::ask(plan, &cluster.deploy_shell(), &Vec::from_iter(hosts), limit);
     let entries = merged(answers.iter().flatten());
     for entry in entries.iter().take(limit) {
-        print(&match arguments.json {
-            true => serde_json::to_string(entry)? + "\n",
-            false => text(entry),
+        print(&match arguments.message_format {
+            Format::Json => serde_json::to_string(entry)? + "\n",
+            Format::Human => text(entry),
         })?;
     }
     let silent = answers.iter().filter_map(|answer| answer.as_ref().err());
@@ -52,7 +53,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     if !silent.is_empty() {
         return Err(Failure::Machine(silent.join("\n")));
     }
-    if entries.is_empty() && !arguments.json {
+    if entries.is_empty() && arguments.message_format == Format::Human {
         print("nothing is recorded yet: the history begins with the next rollout\n")?;
     }
     Ok(Verdict::Fine)

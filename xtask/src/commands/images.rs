@@ -14,11 +14,12 @@ use clap::Args;
 use fs_err as fs;
 use lurus_spec::Compiled;
 use lurus_spec::literal::Mirror;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::backend::docker::{must_answer, query};
 use crate::repo::description::{self, Warnings};
 use crate::repo::workspace::Workspace;
+use crate::system::format::{Format, json_lines};
 use crate::system::images::{SavedImages, build, file_name, short};
 use crate::system::outcome::{Failure, Verdict};
 use crate::system::remote::each;
@@ -51,6 +52,10 @@ pub(crate) struct Arguments {
     /// The platform of the hosts, if it is not that of this machine; one folder can hold several. --push takes several with commas, and defaults to linux/amd64
     #[arg(long, value_name = "PLATFORM", value_parser = platform)]
     platform: Option<String>,
+    /// The format; `json` prints a line for each image of the list
+    #[arg(long, value_name = "FORMAT", value_enum, default_value_t = Format::Human)]
+    #[arg(conflicts_with_all = ["pin", "push", "save"])]
+    message_format: Format,
 }
 
 pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdict, Failure> {
@@ -88,7 +93,13 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         .map(|(image, _)| image.as_str())
         .zip(found)
         .collect();
-    print(&table(cluster, &platform, &rows))?;
+    print(&match arguments.message_format {
+        Format::Human => table(cluster, &platform, &rows),
+        Format::Json => json_lines(
+            rows.iter()
+                .map(|(image, found)| found.json(image, &platform)),
+        ),
+    })?;
     let is_there = |(_, found): &(&str, Found)| !matches!(found, Found::Nowhere(_));
     Ok(Verdict::fine_if(rows.iter().all(is_there)))
 }
@@ -125,6 +136,18 @@ enum Found {
     Recipe,
     /// The reason why it cannot be had.
     Nowhere(String),
+}
+
+impl Found {
+    fn json(&self, image: &str, platform: &str) -> Value {
+        let (state, bytes, error) = match self {
+            Self::Here(size) => ("present", Some(size), None),
+            Self::Registry(size) => ("to-download", Some(size), None),
+            Self::Recipe => ("to-build", None, None),
+            Self::Nowhere(why) => ("not-found", None, Some(why)),
+        };
+        json!({"image": image, "platform": platform, "state": state, "bytes": bytes, "error": error})
+    }
 }
 
 /// Looks for an image on the engine, and then in its registry.
@@ -327,8 +350,6 @@ fn save(
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::*;
 
     #[test]
@@ -372,5 +393,9 @@ mod tests {
         let text = anstream::adapter::strip_str(&table("shop", "linux/amd64", &rows)).to_string();
         let expected = "shop runs 2 images for linux/amd64\n  a:1         1 MiB\n  long:1             not found: denied\n";
         assert_eq!(text, expected);
+        let [present, missing] = rows.map(|(image, found)| found.json(image, "linux/amd64"));
+        assert_eq!(present["bytes"], 1 << 20);
+        assert_eq!(missing["state"], "not-found");
+        assert_eq!(missing["error"], "denied");
     }
 }

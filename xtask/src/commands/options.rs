@@ -9,9 +9,11 @@ use lurus_spec::product::{BUILT_IN, BuiltIn};
 use lurus_spec::report::nearest;
 use lurus_spec::targets::TARGETS;
 use lurus_spec::words::Language;
+use serde_json::{Value, json};
 
 use crate::changes::cost;
 use crate::repo::workspace::Workspace;
+use crate::system::format::{Format, json_lines};
 use crate::system::outcome::{Failure, Verdict};
 use crate::system::terminal::{GOOD, HEADING, WIDTH, print, wrap};
 
@@ -25,15 +27,19 @@ Examples:
   cargo xtask options values                          show what variables, files and commands can hold
   cargo xtask options --format markdown > OPTIONS.md  write all options to a document")]
 pub(crate) struct Arguments {
-    /// The kind of component, `cluster` or `values`
+    /// The kind or the type of a component, `cluster` or `values`
     component: Option<String>,
     /// The format of the manual
-    #[arg(long, value_enum, default_value_t = Format::Text)]
-    format: Format,
+    #[arg(long, value_enum, default_value_t = Layout::Text)]
+    format: Layout,
+    /// The format; `json` prints a line for each component of the list, with its options
+    #[arg(long, value_name = "FORMAT", value_enum, default_value_t = Format::Human)]
+    #[arg(conflicts_with_all = ["component", "format"])]
+    message_format: Format,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-enum Format {
+enum Layout {
     /// For a terminal
     Text,
     /// For a document
@@ -91,27 +97,31 @@ const OF_REFERENCE: &str = "`cluster.add(…)` returns a reference with the foll
 
 pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdict, Failure> {
     let manuals = manuals(workspace);
+    if arguments.message_format == Format::Json {
+        print(&json_lines(manuals.iter().map(to_json)))?;
+        return Ok(Verdict::Fine);
+    }
     let kind = arguments.component.as_deref();
     let topic = kind
         .filter(|kind| find(&manuals, kind).is_err())
         .and_then(|word| TOPICS.iter().find(|topic| topic.answers(word)));
     if let Some(topic) = topic {
         print(&match arguments.format {
-            Format::Text => topic.page(),
-            Format::Markdown => topic.chapter(),
+            Layout::Text => topic.page(),
+            Layout::Markdown => topic.chapter(),
         })?;
         return Ok(Verdict::Fine);
     }
     let chosen = kind.map(|kind| find(&manuals, kind)).transpose()?;
     let text = match (arguments.format, chosen) {
-        (Format::Text, None) => list(&manuals),
-        (Format::Text, Some(manual)) => page(manual),
-        (Format::Markdown, None) => {
+        (Layout::Text, None) => list(&manuals),
+        (Layout::Text, Some(manual)) => page(manual),
+        (Layout::Markdown, None) => {
             let chapters = manuals.iter().map(chapter);
             let chapters: Vec<String> = TOPICS.iter().map(Topic::chapter).chain(chapters).collect();
             chapters.join("\n")
         }
-        (Format::Markdown, Some(manual)) => chapter(manual),
+        (Layout::Markdown, Some(manual)) => chapter(manual),
     };
     print(&text)?;
     Ok(Verdict::Fine)
@@ -135,7 +145,8 @@ fn find<'a>(manuals: &'a [Manual], kind: &str) -> Result<&'a Manual, Failure> {
     let known = manuals.iter().map(|manual| manual.kind);
     let known: Vec<&str> = TOPICS.iter().map(|topic| topic.word).chain(known).collect();
     let mut manuals = manuals.iter();
-    manuals.find(|manual| manual.kind == kind).ok_or_else(|| {
+    let is_named = |manual: &&Manual| manual.kind == kind || manual.ty.eq_ignore_ascii_case(kind);
+    manuals.find(is_named).ok_or_else(|| {
         let near = nearest(kind, known.iter().copied());
         let hint = near.map_or_default(|near| format!("did you mean `{near}`? "));
         Failure::Usage(format!(
@@ -155,6 +166,23 @@ fn list(manuals: &[Manual]) -> String {
     }
     out += "\n`cargo xtask options KIND` shows the options of one component.\n";
     out
+}
+
+fn to_json(manual: &Manual) -> Value {
+    let options = manual.all_options().map(|option| {
+        json!({
+            "name": option.name,
+            "description": option.doc,
+            "default": default(manual, option),
+            "cost": cost(option.cost),
+        })
+    });
+    json!({
+        "kind": manual.kind,
+        "type": manual.ty,
+        "description": manual.doc,
+        "options": Vec::from_iter(options),
+    })
 }
 
 fn page(manual: &Manual) -> String {

@@ -9,8 +9,10 @@ use jiff::civil::Date;
 use lurus_spec::check::version::first_good_image;
 use lurus_spec::literal::Image;
 use lurus_spec::versions::{Program, Version};
+use serde_json::{Value, json};
 
 use crate::repo::workspace::Workspace;
+use crate::system::format::{Format, json_lines};
 use crate::system::outcome::{Failure, Verdict};
 use crate::system::terminal::{ERROR, GOOD, HEADING, WARNING, WIDTH, count, print, wrap};
 
@@ -27,6 +29,9 @@ pub(crate) struct Arguments {
     /// Check the support on this day instead of today
     #[arg(long, value_name = "YYYY-MM-DD", value_parser = day)]
     date: Option<String>,
+    /// The format; `json` prints a line for each image
+    #[arg(long, value_name = "FORMAT", value_enum, default_value_t = Format::Human)]
+    message_format: Format,
 }
 
 pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdict, Failure> {
@@ -38,92 +43,138 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     let pins = clusters.iter().flat_map(|one| one.inventory.images());
     let pins: BTreeMap<&str, &Image> = pins.map(|pin| (pin.name.as_str(), &pin.written)).collect();
     let known: Vec<Known> = pins.values().map(|image| Known::of(image, &day)).collect();
-    let mut out = String::new();
-    for ((name, image), known) in pins.iter().zip(&known) {
-        out += &format!("{HEADING}{name}{HEADING:#}  {image}\n{}", known.text);
-    }
-    let to_do = known.iter().filter(|known| known.to_do).count();
-    let all = count(pins.len(), "image");
-    out += &match to_do {
-        0 => format!("\n{GOOD}fine:{GOOD:#} {all}, none needs a change\n"),
-        _ => format!("\n{WARNING}to change:{WARNING:#} {to_do} of {all}\n"),
-    };
-    print(&out)?;
+    let to_do = known.iter().filter(|known| known.needs_change()).count();
+    let rows = pins.keys().zip(&known);
+    print(&match arguments.message_format {
+        Format::Json => json_lines(rows.map(|(name, known)| known.json(name))),
+        Format::Human => {
+            let rows = rows.map(|(name, known)| {
+                format!(
+                    "{HEADING}{name}{HEADING:#}  {}\n{}",
+                    known.image,
+                    known.text()
+                )
+            });
+            let all = count(pins.len(), "image");
+            let summary = match to_do {
+                0 => format!("\n{GOOD}fine:{GOOD:#} {all}, none needs a change\n"),
+                _ => format!("\n{WARNING}to change:{WARNING:#} {to_do} of {all}\n"),
+            };
+            rows.chain([summary]).collect()
+        }
+    })?;
     Ok(Verdict::fine_if(to_do == 0))
 }
 
 /// The known facts about an image on a given day.
-struct Known {
-    /// The lines below the name of the image.
-    text: String,
-    /// Whether another release should replace it.
-    to_do: bool,
+struct Known<'a> {
+    image: &'a Image,
+    day: &'a str,
+    /// Its release, or why nothing is known about it.
+    release: Result<(&'static Program, Version), &'static str>,
 }
 
-impl Known {
-    fn of(image: &Image, day: &str) -> Self {
-        let plain = |text: &str| Self {
-            text: wrap(text, "    ", WIDTH),
-            to_do: false,
+impl<'a> Known<'a> {
+    fn of(image: &'a Image, day: &'a str) -> Self {
+        let release = match (Program::of(image), Version::of(image)) {
+            (None, _) => Err("nothing is known about this program"),
+            (_, None) => Err("its tag does not name a release"),
+            (Some(program), Some(version)) => Ok((program, version)),
         };
-        let Some(program) = Program::of(image) else {
-            return plain("nothing is known about this program");
-        };
-        let Some(version) = Version::of(image) else {
-            return plain("its tag does not name a release");
-        };
-        let mut known = plain("");
-        if program.doubts(&version) {
-            let doubt = "newer than any release that this Lurus knows: a typo?";
-            known.text = format!("    {ERROR}{doubt}{ERROR:#}\n");
-            known.to_do = true;
+        Self {
+            image,
+            day,
+            release,
         }
-        known.support(program, &version, day);
-        for fault in program.faults_of(&version) {
+    }
+
+    /// Whether another release should replace it.
+    fn needs_change(&self) -> bool {
+        self.release.as_ref().is_ok_and(|(program, version)| {
+            program.doubts(version)
+                || program
+                    .line_of(version)
+                    .is_some_and(|line| line.has_ended(self.day))
+                || program.faults_of(version).any(|fault| fault.warned)
+        })
+    }
+
+    /// The image to write in its place.
+    fn advised(&self) -> Option<String> {
+        let (program, version) = self.release.as_ref().ok().filter(|_| self.needs_change())?;
+        match Version::parse(program.good)? > *version || program.doubts(version) {
+            true => Some(format!("{}:{}", self.image.repository(), program.good)),
+            false => first_good_image(program, self.image),
+        }
+    }
+
+    /// The lines below the name of the image.
+    fn text(&self) -> String {
+        let (program, version) = match &self.release {
+            Ok(release) => release,
+            Err(why) => return wrap(why, "    ", WIDTH),
+        };
+        let mut text = String::new();
+        if program.doubts(version) {
+            text += &format!("    {ERROR}{DOUBT}{ERROR:#}\n");
+        }
+        let (name, from) = (program.name, program.support);
+        text += &match program.line_of(version) {
+            Some(line) if line.has_ended(self.day) => format!(
+                "    {ERROR}support of {name} {} has ended: {}{ERROR:#}\n",
+                line.line, line.ends
+            ),
+            Some(line) => format!("    {GOOD}supported until {}{GOOD:#} ({from})\n", line.ends),
+            None if from.is_empty() => String::new(),
+            None => wrap(&format!("support: {from}"), "    ", WIDTH),
+        };
+        for fault in program.faults_of(version) {
             let style = if fault.warned { ERROR } else { WARNING };
-            let fixed = match fault.fixed_for(&version) {
+            let fixed = match fault.fixed_for(version) {
                 Some(release) => format!("fixed in {release}"),
                 None => "not fixed".to_owned(),
             };
-            known.to_do |= fault.warned;
             let does = format!("it {} [{}]", fault.does, fault.source);
             let does = wrap(&does, "        ", WIDTH);
-            known.text += &format!("    {style}{fixed}{style:#}\n{does}");
+            text += &format!("    {style}{fixed}{style:#}\n{does}");
         }
-        let is_upgrade =
-            Version::parse(program.good).map(|good| good > version || program.doubts(&version));
-        let advised = match is_upgrade {
-            Some(true) => Some(format!("{}:{}", image.repository(), program.good)),
-            Some(false) => first_good_image(program, image),
-            None => None,
-        };
-        if let Some(advised) = advised.filter(|_| known.to_do) {
-            known.text += &wrap(&format!("write `{advised}`"), "    ", WIDTH);
+        if let Some(advised) = self.advised() {
+            text += &wrap(&format!("write `{advised}`"), "    ", WIDTH);
         }
-        known
+        text
     }
 
-    /// Adds the date until which the release line gets fixes.
-    fn support(&mut self, program: &Program, version: &Version, day: &str) {
-        let from = program.support;
-        let Some(line) = program.line_of(version) else {
-            if !from.is_empty() {
-                self.text += &wrap(&format!("support: {from}"), "    ", WIDTH);
+    fn json(&self, name: &str) -> Value {
+        let (mut ends, mut bugs, mut note) = (None, Vec::new(), None);
+        match &self.release {
+            Err(why) => note = Some(*why),
+            Ok((program, version)) => {
+                if program.doubts(version) {
+                    note = Some(DOUBT);
+                }
+                ends = program.line_of(version).map(|line| line.ends);
+                bugs.extend(program.faults_of(version).map(|fault| {
+                    json!({
+                        "description": format!("it {}", fault.does),
+                        "source": fault.source,
+                        "fixed_in": fault.fixed_for(version),
+                    })
+                }));
             }
-            return;
-        };
-        let ends = line.ends;
-        if line.has_ended(day) {
-            self.to_do = true;
-            self.text += &format!(
-                "    {ERROR}support of {} {} has ended: {ends}{ERROR:#}\n",
-                program.name, line.line
-            );
-        } else {
-            self.text += &format!("    {GOOD}supported until {ends}{GOOD:#} ({from})\n");
         }
+        json!({
+            "name": name,
+            "image": self.image.to_string(),
+            "needs_change": self.needs_change(),
+            "advised": self.advised(),
+            "supported_until": ends,
+            "bugs": bugs,
+            "note": note,
+        })
     }
 }
+
+const DOUBT: &str = "newer than any release that this Lurus knows: a typo?";
 
 /// Parses a date of the form `YYYY-MM-DD`, which compares as text.
 fn day(text: &str) -> Result<String, String> {
@@ -156,7 +207,9 @@ mod tests {
 
     #[track_caller]
     fn known(image: &str, day: &str) -> (String, bool) {
-        let Known { text, to_do } = Known::of(&image.parse().unwrap(), day);
+        let image = image.parse().unwrap();
+        let known = Known::of(&image, day);
+        let (text, to_do) = (known.text(), known.needs_change());
         (anstream::adapter::strip_str(&text).to_string(), to_do)
     }
 
@@ -173,6 +226,16 @@ mod tests {
             to_do && text.contains("support of PostgreSQL 16 has ended"),
             "{text}"
         );
+    }
+
+    #[test]
+    fn json_has_the_facts_of_the_text() {
+        let image = "nats:2.10.18-alpine".parse().unwrap();
+        let row = Known::of(&image, "2025-01-01").json("nats");
+        assert_eq!(row["needs_change"], true);
+        assert!(row["advised"].as_str().unwrap().starts_with("nats:"));
+        let mut bugs = row["bugs"].as_array().unwrap().iter();
+        assert!(bugs.any(|bug| bug["fixed_in"] == "2.10.19"), "{row}");
     }
 
     #[test]

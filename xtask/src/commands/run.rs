@@ -1,10 +1,13 @@
 //! `run`: any procedure that a component declares, such as those of a team's own components.
 
 use clap::Args;
+use lurus_spec::plan::Plan;
+use serde_json::json;
 
 use crate::operations::members::{Running, Where};
 use crate::operations::procedure::{Approval, Request, Run};
 use crate::repo::workspace::Workspace;
+use crate::system::format::{Format, json_lines};
 use crate::system::outcome::{Failure, Verdict};
 use crate::system::terminal::print;
 
@@ -12,8 +15,8 @@ use crate::system::terminal::print;
 #[derive(Args)]
 #[command(after_help = "\
 Examples:
-  cargo xtask run shop                                        list the procedures
-  cargo xtask run shop reindex search --set index=products")]
+  cargo xtask run shop                 list the procedures, with their parameters
+  cargo xtask run shop rebuild pg-2    copy the primary's data to this replica again")]
 pub(crate) struct Arguments {
     #[command(flatten)]
     place: Where,
@@ -27,6 +30,10 @@ pub(crate) struct Arguments {
     /// Go on if a step fails that is only a precaution
     #[arg(long)]
     anyway: bool,
+    /// The format; `json` prints a line for each procedure of the list
+    #[arg(long, value_name = "FORMAT", value_enum, default_value_t = Format::Human)]
+    #[arg(conflicts_with = "procedure")]
+    message_format: Format,
     #[command(flatten)]
     approval: Approval,
 }
@@ -39,10 +46,7 @@ fn assignment(text: &str) -> Result<(String, String), &'static str> {
 pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdict, Failure> {
     let cluster = Running::open(workspace, &arguments.place)?;
     let Some(verb) = &arguments.procedure else {
-        let all = cluster.plan.automations();
-        for usage in all.filter_map(|(_, own)| own.usage(cluster.plan.folder.as_str())) {
-            print(&format!("{usage}\n"))?;
-        }
+        print(&list(&cluster.plan, arguments.message_format))?;
         return Ok(Verdict::Fine);
     };
     let mut request = Request::new("run", verb, &cluster, arguments.component.as_deref());
@@ -50,4 +54,21 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         request = request.option(name, Some(value));
     }
     Run::new(workspace, &cluster, &request)?.carry_out(&arguments.approval.anyway(arguments.anyway))
+}
+
+fn list(plan: &Plan, format: Format) -> String {
+    let procedures = plan
+        .automations()
+        .filter_map(|(component, own)| Some((component, own, own.usage(plan.folder.as_str())?)));
+    match format {
+        Format::Human => procedures.map(|(.., usage)| usage + "\n").collect(),
+        Format::Json => json_lines(procedures.map(|(component, own, usage)| {
+            json!({
+                "procedure": own.verb,
+                "component": component.as_str(),
+                "subject": own.subject,
+                "usage": usage,
+            })
+        })),
+    }
 }

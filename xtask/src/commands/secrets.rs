@@ -1,6 +1,7 @@
-//! `secrets`: creates, shares, fetches and rotates the secrets of a cluster.
+//! `secrets`: creates, lists, shares, fetches and rotates the secrets of a cluster.
 
 mod arguments;
+mod list;
 mod team;
 mod yaml;
 
@@ -18,6 +19,10 @@ use crate::system::target::On;
 pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdict, Failure> {
     match &arguments.verb {
         None => run_create(workspace, &arguments.create),
+        Some(Verb::List(arguments)) => {
+            let cluster = named(workspace, "list", arguments.cluster.as_deref())?;
+            list::run(workspace, cluster, arguments)
+        }
         Some(Verb::Rotate(arguments)) => run_rotate(workspace, arguments),
         Some(Verb::Fetch(arguments)) => run_fetch(workspace, arguments),
         Some(Verb::Team(verb)) => verb.run(workspace),
@@ -26,7 +31,8 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
 
 fn run_create(workspace: &Workspace, arguments: &Create) -> Result<Verdict, Failure> {
     let [cluster] = &arguments.words[..] else {
-        return Err(Failure::Usage(corrected(arguments)));
+        let is_cluster = |word: &str| clusters(workspace, Some(word)).is_ok();
+        return Err(Failure::Usage(corrected(arguments, is_cluster)));
     };
     if arguments.yaml {
         return yaml::run(workspace, cluster);
@@ -40,22 +46,34 @@ fn run_create(workspace: &Workspace, arguments: &Create) -> Result<Verdict, Fail
     )
 }
 
-/// The command that somebody means who has typed a verb in the wrong place, or names of secrets without one.
-fn corrected(arguments: &Create) -> String {
+/// What to type instead of several words without a verb at their front. Only the word `rotate` leads to a rotation.
+fn corrected(arguments: &Create, is_cluster: impl Fn(&str) -> bool) -> String {
     let mut words = Vec::from_iter(arguments.words.iter().map(String::as_str));
-    let is_verb =
-        |word: &&str| ["rotate", "fetch"].contains(word) || team::Verb::WORDS.contains(word);
+    let is_verb = |word: &&str| {
+        ["list", "rotate", "fetch"].contains(word) || team::Verb::WORDS.contains(word)
+    };
     let verb = words.iter().position(is_verb).map(|at| words.remove(at));
     let rest = words.join(" ");
+    // Without it, the corrected command would go to the default target.
+    let target = arguments
+        .on
+        .map_or_default(|on| format!(" --on {}", on.name()));
     match verb {
-        None | Some("rotate") => {
-            // Without it, the corrected command would go to the default target.
-            let target = arguments
-                .on
-                .map_or_default(|on| format!(" --on {}", on.name()));
-            format!("to rotate secrets, run `cargo xtask secrets rotate {rest}{target}`")
+        Some(verb @ ("list" | "rotate")) => {
+            format!("run `cargo xtask secrets {verb} {rest}{target}`")
         }
         Some(verb) => format!("run `cargo xtask secrets {verb} {rest}`"),
+        None => {
+            let cluster = words
+                .into_iter()
+                .find(|word| is_cluster(word))
+                .unwrap_or("CLUSTER");
+            format!(
+                "`secrets` takes one cluster, after a verb of `cargo xtask secrets --help` or alone\n\
+                 to create the missing secrets, run `cargo xtask secrets {cluster}{target}`\n\
+                 to list them without their values, run `cargo xtask secrets list {cluster}{target}`"
+            )
+        }
     }
 }
 
@@ -140,7 +158,7 @@ mod tests {
 
     #[test]
     fn a_cluster_may_have_the_name_of_a_verb() {
-        for cluster in ["rotate", "fetch", "seal", "set"] {
+        for cluster in ["list", "rotate", "fetch", "seal", "set"] {
             assert_eq!(without_verb(&format!("-- {cluster}")).words, [cluster]);
         }
     }
@@ -150,10 +168,15 @@ mod tests {
         for (typed, meant) in [
             ("--on local rotate shop", "rotate shop --on local"),
             ("shop rotate A B", "rotate shop A B"),
-            ("shop A", "rotate shop A"),
+            ("shop list --on local", "list shop --on local"),
+            ("shop A", "list shop"),
+            ("show shop --on local", "list shop --on local"),
+            ("shop shop-staging", "list shop"),
+            ("show all", "list CLUSTER"),
             ("shop seal", "seal shop"),
         ] {
-            let advice = corrected(&without_verb(typed));
+            let advice = corrected(&without_verb(typed), |word| word.starts_with("shop"));
+            assert_eq!(advice.contains("rotate"), typed.contains("rotate"));
             assert!(
                 advice.ends_with(&format!("`cargo xtask secrets {meant}`")),
                 "{advice}"

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use clap::{Args, ValueEnum};
+use clap::Args;
 use lurus_spec::Compiled;
 use lurus_spec::plan::Plan;
 
@@ -17,6 +17,7 @@ use crate::repo::commit::Checkout;
 use crate::repo::description::{self, Warnings};
 use crate::repo::workspace::Workspace;
 use crate::secrets::{self, Scope, Scratch};
+use crate::system::format::Format;
 use crate::system::outcome::{Failure, Verdict};
 use crate::system::target::On;
 use crate::system::terminal::{GOOD, count, eprint, print};
@@ -44,17 +45,9 @@ pub(crate) struct Arguments {
     /// The target
     #[arg(long, value_name = "TARGET", value_enum, default_value_t = On::Hosts)]
     on: On,
-    /// The format of the differences
+    /// The format; `json` prints a line for each difference
     #[arg(long, value_name = "FORMAT", value_enum, default_value_t = Format::Human)]
     message_format: Format,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-enum Format {
-    /// Text
-    Human,
-    /// One line of JSON for each difference
-    Json,
 }
 
 pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdict, Failure> {

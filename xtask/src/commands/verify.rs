@@ -1,4 +1,4 @@
-//! `verify`: checks the generated files with the programs that will read them. It checks the files on disk, and does not use
+//! `verify`: checks the generated files with the programs that will read them. It checks the files on disk, and does not compile
 //! the description.
 
 mod case;
@@ -23,6 +23,7 @@ use self::case::{Case, Source};
 use self::judge::cases;
 use self::place::Places;
 use self::service::Project;
+use crate::repo::description::clusters;
 use crate::repo::sync::make_mounts_readable;
 use crate::repo::workspace::Workspace;
 use crate::secrets::tls;
@@ -35,12 +36,15 @@ use crate::system::terminal::{ERROR, GOOD, HEADING, WARNING, columns, count, epr
 #[command(after_help = "\
 Examples:
   cargo xtask verify                     check with the programs and images that are on this machine
+  cargo xtask verify shop                only the files of shop
   cargo xtask verify --fetch --strict    pull or build missing images first; fail if a check is skipped
 
 The files of each service are checked in the service's own image, with the folders that it mounts, made-up values for its
 secrets and no network. If the image is missing, the program on the PATH is used. The files of a host's operating system
 are checked by programs on the PATH, which have to run as root.")]
 pub(crate) struct Arguments {
+    /// The cluster's name [default: every cluster]
+    cluster: Option<String>,
     /// Exit with 1 also if a check was skipped
     #[arg(long)]
     strict: bool,
@@ -51,7 +55,7 @@ pub(crate) struct Arguments {
 
 pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdict, Failure> {
     let start = Instant::now();
-    let files = files(workspace)?;
+    let files = files(workspace, arguments.cluster.as_deref())?;
     let mut projects = files
         .iter()
         .filter(|file| is_compose_file(file.as_str()))
@@ -192,10 +196,16 @@ fn judge(case: &Case, places: &Places) -> Opinion {
     }
 }
 
-/// All files of the directory, sorted.
-fn files(workspace: &Workspace) -> Result<Vec<Utf8PathBuf>, Failure> {
+/// The generated files of a cluster, or of all clusters, sorted.
+fn files(workspace: &Workspace, cluster: Option<&str>) -> Result<Vec<Utf8PathBuf>, Failure> {
+    let mut folder = workspace.generated.clone();
+    if let Some(name) = cluster {
+        clusters(workspace, cluster)?;
+        folder.push(name);
+    }
     let mut files = Vec::new();
-    for entry in WalkDir::new(&workspace.generated).sort_by_file_name() {
+    let entries = WalkDir::new(&folder).sort_by_file_name().into_iter();
+    for entry in entries.filter(|_| folder.exists()) {
         let entry = entry?;
         if entry.file_type().is_file() && !is_stray(entry.path()) {
             files.push(Utf8PathBuf::try_from(entry.into_path())?);
@@ -204,7 +214,7 @@ fn files(workspace: &Workspace) -> Result<Vec<Utf8PathBuf>, Failure> {
     if files.is_empty() {
         return Err(Failure::Machine(format!(
             "{} is empty: run `cargo xtask gen` first",
-            workspace.shown(&workspace.generated)
+            workspace.shown(&folder)
         )));
     }
     Ok(files)

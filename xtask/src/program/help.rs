@@ -6,7 +6,7 @@ use clap::Command;
 #[rustfmt::skip]
 const GROUPS: [(&str, &[&str]); 7] = [
     ("compile and review", &["gen", "diff", "check", "verify"]),
-    ("look something up", &["explain", "options", "graph", "pins"]),
+    ("look something up", &["explain", "options", "graph", "pins", "completions"]),
     ("try a cluster on this machine", &["up", "down", "e2e"]),
     ("deploy", &["rollout", "history", "images", "set-image", "secrets"]),
     ("inspect", &["status", "logs", "queries", "tunnel", "exec", "psql"]),

@@ -32,7 +32,7 @@ pub(crate) fn create_table(site: &mut Site) -> Result<()> {
 pub(crate) fn describe(site: &mut Site) -> Result<Intent> {
     site.description.has_older_debian = false;
     site.write_description()?;
-    let diff = site.read("cargo xtask diff --cluster shop --summary")?.text;
+    let diff = site.read("cargo xtask diff shop --summary")?.text;
     let unasked = site.read("cargo xtask gen")?;
     ensure!(!unasked.succeeded(), "`gen` has not refused the danger");
     site.must("cargo xtask gen --allow-danger=shop")?;

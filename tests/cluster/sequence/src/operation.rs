@@ -136,7 +136,7 @@ pub(crate) fn prepare(site: &mut Site, operation: &Operation) -> Result<Intent> 
 /// Writes a description that `gen` has to refuse until it is allowed.
 fn with_consent(site: &mut Site) -> Result<Intent> {
     site.write_description()?;
-    let diff = site.read("cargo xtask diff --cluster shop --summary")?.text;
+    let diff = site.read("cargo xtask diff shop --summary")?.text;
     let allow = "cargo xtask gen --allow-danger=shop";
     let refusal = site.read("cargo xtask gen")?;
     ensure!(

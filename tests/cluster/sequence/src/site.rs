@@ -198,7 +198,7 @@ impl Site {
         new.retain(|host| !before.contains(host) && !self.machines.running.contains(host));
         self.machines.install(&new)?;
         self.write_description()?;
-        let diff = self.read("cargo xtask diff --cluster shop --summary")?.text;
+        let diff = self.read("cargo xtask diff shop --summary")?.text;
         fs::write(self.machines.path("diff"), &diff)?;
         if is_move && hosts.len() == 1 {
             self.must("cargo xtask gen --allow-danger=shop")?;

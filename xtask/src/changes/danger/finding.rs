@@ -109,7 +109,7 @@ pub(super) fn endangered(
             advice.filter(|advice| obstacles.iter().all(|own| own.steps() != advice.as_str()));
         finding = advice.cloned().fold(finding, Diagnostic::note);
     }
-    let finding = found.told(finding, MOST, &format!(" --cluster {cluster}"));
+    let finding = found.told(finding, MOST, &format!(" {cluster}"));
     // One target's obstacle must not read as the whole cluster's.
     let on_targets = |is_meant: &dyn Fn(&Obstacle) -> bool| {
         let meant = dangers

@@ -2,11 +2,11 @@
 
 use clap::{Args, Subcommand};
 
-use super::team;
+use super::{list, team};
 use crate::run::Anyway;
 use crate::system::target::On;
 
-/// Create a cluster's missing secrets, share them with a team, fetch them from its hosts, or rotate them
+/// Create a cluster's missing secrets, list them, share them with a team, fetch them from its hosts, or rotate them
 #[derive(Args)]
 #[command(
     args_conflicts_with_subcommands = true,
@@ -16,6 +16,7 @@ use crate::system::target::On;
 Examples:
   cargo xtask secrets shop               create the missing secrets and certificates
   cargo xtask secrets shop --on local    only those for the local Docker
+  cargo xtask secrets list shop          their names and states, without values
   cargo xtask secrets seal shop          encrypt them into secrets/shop, to be committed
   cargo xtask secrets fetch shop         copy production's secrets from the hosts
   cargo xtask secrets rotate --help      how to change passwords, certificates and the CA
@@ -60,7 +61,7 @@ pub(crate) struct Arguments {
 #[derive(Args)]
 pub(super) struct Create {
     /// The cluster's name
-    // Further words are a misplaced verb or the names of secrets, for which the command prints the right line.
+    // Further words are a mistake, such as a misplaced verb, for which the command prints the right line.
     #[arg(required = true, value_name = "CLUSTER")]
     pub(super) words: Vec<String>,
     /// Also copy edited values that a running cluster can only take by a rotation, generate deleted secrets or lost keys again, and replace those of another clone; first read what the command says without this option
@@ -79,6 +80,7 @@ pub(super) struct Create {
 
 #[derive(Subcommand)]
 pub(super) enum Verb {
+    List(list::Arguments),
     Rotate(Rotate),
     Fetch(Fetch),
     #[command(flatten)]

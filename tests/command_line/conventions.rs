@@ -1,0 +1,119 @@
+//! What all commands have in common: the cluster comes first, lists have JSON, and a wrong guess gets the line to type.
+
+use std::process::Command;
+
+use serde_json::Value;
+
+use crate::place::{End, Place};
+
+/// The rows of a list.
+#[track_caller]
+pub(crate) fn rows(end: &End) -> Vec<Value> {
+    let rows = end
+        .out
+        .lines()
+        .map(|line| serde_json::from_str(line).expect(line));
+    rows.collect()
+}
+
+#[test]
+fn check_and_verify_take_one_cluster() {
+    let place = Place::empty_with("clickhouse small");
+    place.run("check", 0).says("minimal");
+    place.run("check small", 0).hides("minimal");
+    place.run("gen minimal", 0);
+    place
+        .run("verify small", 1)
+        .says("small is empty: run `cargo xtask gen` first");
+}
+
+#[test]
+fn lists_have_json() {
+    let place = Place::empty_with("pg");
+    for (list, key, value) in [
+        ("explain", "code", "L0204"),
+        ("options", "type", "Patroni"),
+        ("pins", "name", "patroni"),
+        ("run minimal", "procedure", "rebuild"),
+        ("secrets list minimal", "owner", "pg"),
+    ] {
+        // The exit code of `pins` depends on the day.
+        let mut command = place.command(&format!("{list} --message-format json"));
+        let out = String::from_utf8(command.output().unwrap().stdout).unwrap();
+        let rows = rows(&End {
+            out,
+            said: String::new(),
+        });
+        assert!(rows.iter().any(|row| row[key] == value), "{list}: {rows:?}");
+    }
+}
+
+#[test]
+fn a_component_is_found_by_its_type() {
+    let place = Place::empty();
+    let page = |name: &str| place.run(&format!("options {name}"), 0).out;
+    assert_eq!(page("RedisCluster"), page("redis-cluster"));
+}
+
+#[test]
+fn a_guess_from_another_tool_gets_the_line_to_type() {
+    let place = Place::empty();
+    for (guess, lines) in [
+        ("deploy", &["rollout CLUSTER"][..]),
+        ("deploy minimal --yes", &["rollout minimal"]),
+        ("apply --on=local minimal", &["rollout minimal --on local"]),
+        (
+            "plan minimal --on k3s",
+            &["diff minimal", "rollout minimal --on k3s --plan"],
+        ),
+        (
+            "rollback minimal",
+            &["rollout minimal", "rollout minimal --roll-back"],
+        ),
+    ] {
+        let said = place.run(guess, 2).said;
+        let advised = said
+            .lines()
+            .filter_map(|line| line.strip_prefix("  cargo xtask "));
+        assert_eq!(Vec::from_iter(advised), lines, "{said}");
+        for line in lines {
+            // An unknown command or option fails before `--help` is read.
+            place.run(&format!("{line} --help"), 0);
+        }
+    }
+    place
+        .run("history minimal --json", 2)
+        .says("`--message-format json`");
+    place
+        .run("gen --cluster minimal", 2)
+        .says("the cluster is the first argument");
+    place.run("rolout", 2).says("'rollout'");
+    assert!(!place.dir().exists());
+}
+
+#[test]
+fn bash_completes_commands_verbs_and_values() {
+    let place = Place::empty();
+    let script = place.root.path().join("lurus.bash");
+    std::fs::write(&script, place.run("completions bash", 0).out).unwrap();
+    let complete = r#"source "$0"; COMP_WORDS=(lurus "$@"); COMP_CWORD=$#
+        _lurus lurus "${COMP_WORDS[$#]}" "${COMP_WORDS[$# - 1]}"; echo "${COMPREPLY[*]}""#;
+    for (typed, completed) in [
+        ("roll", "rollout\n"),
+        ("secrets li", "list\n"),
+        ("secrets add-reader --he", "--help\n"),
+        ("rollout shop --roll", "--roll-back\n"),
+        ("status shop --on l", "local\n"),
+    ] {
+        let mut bash = Command::new("bash");
+        bash.args(["-c", complete])
+            .arg(&script)
+            .args(typed.split(' '));
+        assert_eq!(End::of(&mut bash, 0).out, completed, "{typed}");
+    }
+    for shell in ["zsh", "fish"] {
+        place
+            .run(&format!("completions {shell}"), 0)
+            .says("roll-back");
+    }
+}

@@ -1,0 +1,61 @@
+//! Which secrets a cluster declares, and which of them this clone has. No value leaves this module.
+
+use lurus_spec::Compiled;
+use lurus_spec::plan::Secret;
+
+use super::declared::declared;
+use super::file::read;
+use super::scope::Scope;
+use super::scratch::Scratch;
+use super::store;
+use crate::repo::workspace::Workspace;
+use crate::system::outcome::Failure;
+
+pub(crate) struct Listed<'c> {
+    pub(crate) variable: String,
+    pub(crate) secret: &'c Secret,
+    pub(crate) state: State,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum State {
+    Set,
+    Missing,
+    /// Its rotation is unfinished.
+    Rotating,
+}
+
+/// The secrets of one store, sorted by variable. It changes nothing in the clone.
+pub(crate) fn list<'c>(
+    workspace: &Workspace,
+    compiled: &'c Compiled,
+    scope: Scope,
+) -> Result<Vec<Listed<'c>>, Failure> {
+    let scratch = Scratch::opened(workspace, compiled, scope)?;
+    let current = scratch.as_ref().map_or(workspace, |copy| &copy.workspace);
+    let path = |of: &Workspace| scope.store(&of.generated.join(compiled.name.as_str()));
+    let text = read(&path(current))?.unwrap_or_default();
+    let (found, problems) = store::parse(&text);
+    if let Some(problem) = problems.first() {
+        let path = path(workspace);
+        return Err(Failure::Machine(format!(
+            "{}: {problem}",
+            workspace.shown(&path)
+        )));
+    }
+    let (values, olds) = (store::values(found), store::olds(&text));
+    let secrets = declared(compiled, scope).into_iter();
+    let listed = secrets.map(|(variable, secret)| {
+        let state = match (olds.contains_key(&variable), values.contains_key(&variable)) {
+            (true, _) => State::Rotating,
+            (false, true) => State::Set,
+            (false, false) => State::Missing,
+        };
+        Listed {
+            variable,
+            secret,
+            state,
+        }
+    });
+    Ok(listed.collect())
+}
