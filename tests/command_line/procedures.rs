@@ -394,6 +394,10 @@ fn a_copy_needs_both_ends_and_spares_production() {
 fn each_command_runs_its_procedure() {
     let bank = Bank::new();
     bank.run("backup bank --list", 0).says("two backups");
+    // Nothing but the store's own lines may reach a program that reads them.
+    let list = bank.run("backup bank --list --message-format json", 0);
+    assert_eq!(list.out, "two backups json\n");
+    bank.run("backup bank --message-format json", 2);
     bank.run("run bank", 0)
         .says("cargo xtask run bank audit ledger --set year=YEAR");
     for typed in [

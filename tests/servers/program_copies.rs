@@ -156,6 +156,13 @@ fn the_newest_copy_is_what_the_store_has() {
         panic!("{copies:?}");
     };
     assert_eq!(what, "2 books, and some on loan");
+    let list = repository.says("one", &["list", "shelf", "json"]);
+    let list: Value = serde_json::from_str(&list).expect(&list);
+    assert_eq!(
+        list["backups"][1]["time"],
+        second.replace(' ', "T").replace("+00", "Z")
+    );
+    assert_eq!(list["restore_test"]["passed"], false);
     repository.check(
         "one",
         &["restore", "shelf", "2020-01-01"],

@@ -250,6 +250,7 @@ fn placeholder(name: &str) -> String {
         "only" => "PATTERN".to_owned(),
         "monthly" => "MONTH".to_owned(),
         "dump" => "FILE".to_owned(),
+        "message-format" => "json".to_owned(),
         "ignore" => "ROLE".to_owned(),
         "without-rows" => "TABLE".to_owned(),
         _ => name.trim_start_matches("without-").to_uppercase(),

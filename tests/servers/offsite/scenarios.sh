@@ -588,6 +588,7 @@ kms() {
 assert state.restore_seconds('pg') > state.read('download')['seconds'] > 5
 print(state.restore_seconds('pg'))")"
     says 0 "s with the download" offsite list
+    says 0 '"passed": true' offsite list json
 }
 
 # small_wal_files: FILES files that are named like the WAL segments from the 256th on.

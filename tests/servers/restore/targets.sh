@@ -95,6 +95,9 @@ says 0 "WAL up to $before" restore check-all "$before"
 backups copy pg
 sleep 1
 says 0 'Uses the backup' restore check-all "$(now)"
+backups list pg json | python3 -c 'import json, sys
+listed = json.load(sys.stdin)
+assert [backup["kind"] for backup in listed["backups"]].count("full") == 3 and len(listed["recoverable"]) == 2 and not listed["restore_test"], listed'
 says 0 'last restore test: none yet' backups list
 cat said
 [[ $(grep -c ' full .* MiB' said) == 3 && $(grep -c 'recovery from' said) == 2 ]]

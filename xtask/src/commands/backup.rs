@@ -5,6 +5,7 @@ use clap::Args;
 use crate::operations::members::{Running, Where};
 use crate::operations::procedure::{Approval, Request, Run};
 use crate::repo::workspace::Workspace;
+use crate::system::format::Format;
 use crate::system::outcome::{Failure, Verdict};
 use crate::system::terminal::{ERROR, eprint};
 
@@ -30,6 +31,10 @@ pub(crate) struct Arguments {
     /// Show the steps, and change nothing
     #[arg(long)]
     plan: bool,
+    /// The format; `json` prints a line for each store of the list, and for the off-site copy
+    #[arg(long, value_name = "FORMAT", value_enum, default_value_t = Format::Human)]
+    #[arg(requires = "list", conflicts_with_all = ["test", "plan"])]
+    message_format: Format,
 }
 
 pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdict, Failure> {
@@ -39,7 +44,9 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         (_, true) => ("backup-test", "restore test"),
         _ => ("backup", "backup"),
     };
-    let mut request = Request::new("backup", verb, &cluster, arguments.store.as_deref());
+    let format = (arguments.message_format == Format::Json).then_some("json");
+    let mut request = Request::new("backup", verb, &cluster, arguments.store.as_deref())
+        .option("message-format", format);
     noun.clone_into(&mut request.noun);
     let mut failures = Vec::new();
     for own in request.candidates(&cluster.plan)? {

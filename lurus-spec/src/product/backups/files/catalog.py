@@ -1,5 +1,6 @@
 """What can be restored: the list of backups, and the check before a restore."""
 
+import json
 import time
 from typing import Any
 
@@ -26,12 +27,39 @@ def show(keepers: Any, name: str, store: dict[str, Any]) -> None:
     print("\n  ".join([name, *(lines or ["no backup yet"]), f"last restore test: {last_test(name)}"]))
 
 
-def last_test(name: str) -> str:
+def show_json(keepers: Any, name: str, store: dict[str, Any]) -> None:
+    backups, ranges = [], []
+    for stanza in store.get("archives", []):
+        history = History(stanza)
+        for backup in history.backups:
+            made = {"time": rfc3339(backup["timestamp"]["stop"]), "bytes": backup["info"]["size"]}
+            backups.append({**made, "group": stanza, "kind": KINDS[backup["type"]], "corrupt": bool(backup.get("error"))})
+        ranges += [{"group": stanza, "from": rfc3339(start), "to": rfc3339(end)} for start, end in history.recoverable()]
+    if "archives" not in store:
+        backups = [{"time": rfc3339(copy.time), "bytes": copy.size, "superseded": copy.given_up} for copy in programs.copies(keepers, name)]
+    print(json.dumps({"store": name, "backups": backups, "recoverable": ranges, "restore_test": result_json(*test_result(name))}))
+
+
+def rfc3339(moment: float) -> str:
+    return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(moment))
+
+
+def result_json(moment: float, passed: bool) -> dict[str, Any] | None:
+    return {"time": rfc3339(moment), "passed": passed} if moment else None
+
+
+def test_result(name: str) -> tuple[float, bool]:
+    """When the last restore test ran, or 0, and whether it passed."""
     values = metrics.of(name)
     passed, failed = values["last_proven_restore_timestamp_seconds"], values["last_failed_restore_timestamp_seconds"]
-    if failed > passed:
-        return f"FAILED at {shown(failed)}"
-    return f"passed at {shown(passed)}, in {values['restore_duration_seconds']:.0f} s" if passed else "none yet"
+    return max(passed, failed), passed >= failed
+
+
+def last_test(name: str) -> str:
+    moment, passed = test_result(name)
+    if not passed:
+        return f"FAILED at {shown(moment)}"
+    return f"passed at {shown(moment)}, in {metrics.of(name)['restore_duration_seconds']:.0f} s" if moment else "none yet"
 
 
 def can_restore(keepers: Any, name: str, store: dict[str, Any], moment: str, erases: bool) -> None:

@@ -3,7 +3,7 @@
   serve                        uploads WAL and backups as they arrive, and tests the bucket's protection daily
   live | monthly               makes a complete copy now
   protection                   tries whether the hosts' key can destroy the copy
-  list                         lists the copies in the bucket, and the last tests
+  list [json]                  lists the copies in the bucket, and the last tests
   summary | compare            prints the state, or only what is wrong, without asking the bucket
   can-fetch TIME MONTH SWAP    checks that a copy exists, opens, and fits the repository
   fetch TIME MONTH SWAP        adds the copy of a time or a month to the repository; with SWAP, the copy replaces it. Each may be empty
@@ -35,6 +35,7 @@ import offsite_proof
 import offsite_protection
 import offsite_restore
 import offsite_upload
+from catalog import result_json, rfc3339
 from history import shown
 from offsite_bucket import Bucket
 from offsite_state import State, age
@@ -61,6 +62,8 @@ def main(words: list[str]) -> int:
             offsite_protection.test(site)
         case ["list"]:
             show(site)
+        case ["list", "json"]:
+            show_json(site)
         case ["summary"]:
             print(State(site).summary())
         case ["compare"]:
@@ -109,6 +112,20 @@ def show(site: Site) -> None:
         verdict = "FAILED" if state.problem(f"test-{store}") else f"passed{took}"
         lines.append(f"last restore test of {store}: {f'{verdict} {age(tested)}' if tested else 'none yet'}")
     print("\n  ".join([f"off-site, in the bucket {bucket.name}", *lines]))
+
+
+def show_json(site: Site) -> None:
+    bucket, state = Bucket(site), State(site)
+    offsite_owner.must_be_of_cluster(site, bucket)
+    copies = bucket.written("live/complete")
+    listed = {
+        "bucket": bucket.name,
+        "copies": {"from": rfc3339(copies[0].time), "to": rfc3339(copies[-1].time)} if copies else None,
+        "monthly": {month: rfc3339(versions[0].time) for month, versions in offsite_download.months(bucket).items()},
+        "protection_proven": state.is_protected(),
+        "restore_tests": {store: result_json(state.time(f"test-{store}.result"), not state.problem(f"test-{store}")) for store in site["stores"]},
+    }
+    print(json.dumps(listed))
 
 
 class Server:
