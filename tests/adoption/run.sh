@@ -36,7 +36,7 @@ install_from_packages() {
         name=$(basename "$package" .crate)
         tar -xzf "$package" -C "$scratch/registry"
         cmp LICENSE "$scratch/registry/$name/LICENSE"
-        cmp xtask/lurus/README.md "$scratch/registry/$name/README.md"
+        cmp xtask/README.md "$scratch/registry/$name/README.md"
         grep -q '^keywords = ' "$scratch/registry/$name/Cargo.toml"
         printf '{"files":{},"package":"%s"}' "$(sha256sum "$package" | cut -d' ' -f1)" >"$scratch/registry/$name/.cargo-checksum.json"
     done
