@@ -4,7 +4,7 @@
 //! and dashboards. Out: findings at the component that declares them, or at the word in the file. This module does not know
 //! which collector is used or what the series mean.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use crate::check::version::release;
@@ -438,21 +438,19 @@ fn down(view: &View<'_>, report: &mut Report) {
         .filter(|(expression, _)| matches!(expression.what, What::Rule(WrittenKind::Alert, _)))
         .map(|(_, query)| query)
         .collect();
-    let tells = |job: &str| {
-        alerts
-            .iter()
-            .flat_map(|query| &query.selectors)
-            .any(|selector| {
-                let up = |series: &str| series == "up" || series.ends_with("_up");
-                let of_job = || {
-                    jobs_of(selector).is_none_or(|named| named.iter().any(|(name, _)| *name == job))
-                };
-                selector.series().is_some_and(up) && of_job()
-            })
-    };
+    let up = |series: &str| series == "up" || series.ends_with("_up");
+    let mut told = BTreeSet::new();
+    let selectors = alerts.iter().flat_map(|query| &query.selectors);
+    for selector in selectors.filter(|selector| selector.series().is_some_and(up)) {
+        // A selector that names no jobs covers all.
+        let Some(named) = jobs_of(selector) else {
+            return;
+        };
+        told.extend(named.into_iter().map(|(job, _)| job));
+    }
     for (component, declaration) in &view.declared {
         for metrics in &declaration.metrics {
-            if !tells(metrics.job.as_str()) {
+            if !told.contains(metrics.job.as_str()) {
                 let title = format!("job `{}` has no alert for when it is down", metrics.job);
                 report.push(
                     DOWN.error(title)

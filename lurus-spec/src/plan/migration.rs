@@ -61,14 +61,16 @@ impl Plan {
     /// The workloads that have to be ready for a migration: all that its workload needs, as far as they start before those that await it.
     pub fn before_migration(&self, migrating: &Workload) -> Vec<&Workload> {
         let needs = needs_of(&self.order, &migrating.component);
-        let steps = self.order.iter().map(|step| {
-            let all = self.workloads.iter();
-            all.filter(move |workload| workload.component == step.component)
-        });
-        let earlier = steps.flatten().take_while(|own| !own.awaits(migrating));
-        earlier
-            .filter(|own| needs.contains(&own.component))
-            .collect()
+        let mut by_component = BTreeMap::<_, Vec<_>>::new();
+        for own in &self.workloads {
+            if needs.contains(&own.component) || own.awaits(migrating) {
+                by_component.entry(&own.component).or_default().push(own);
+            }
+        }
+        let steps = self.order.iter();
+        let started = steps.filter_map(|step| by_component.remove(&step.component));
+        let earlier = started.flatten().take_while(|own| !own.awaits(migrating));
+        earlier.collect()
     }
 
     /// The stores that may know why a migration has failed, each with the command that asks a member.

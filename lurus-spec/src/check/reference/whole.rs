@@ -56,8 +56,7 @@ fn half(view: &View<'_>, name: &Name, values: &[&Value], need: &Need) -> Option<
         (true, true) | (false, false) => return None,
     };
     let has_http = view
-        .by_name()
-        .get(store)
+        .declaration(store)
         .is_some_and(|own| own.endpoint("http").is_some());
     let for_http = match has_http && wanted.endpoint != "http" {
         true => "; for HTTP, take both from `.http()`",

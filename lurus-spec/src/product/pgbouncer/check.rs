@@ -90,12 +90,11 @@ Raise `.connections(…)` of the user, or leave it out.",
 type Pooled<'v> = (&'v PgBouncer, &'v Setting<PostgresRef>, &'v Endpoint);
 
 fn pooled<'v>(view: &'v View<'_>) -> Vec<Pooled<'v>> {
-    let by_name = view.by_name();
     view.all::<PgBouncer>()
         .filter_map(|(pgbouncer, _)| {
             let set = pgbouncer.postgres.as_ref()?;
             // Another rule reports references to components that are not in the cluster.
-            let behind = *by_name.get(set.value.name())?;
+            let behind = view.declaration(set.value.name())?;
             let primary = behind.endpoint(&set.value.primary().endpoint)?;
             Some((pgbouncer, set, primary))
         })

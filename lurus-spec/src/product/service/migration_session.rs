@@ -139,10 +139,11 @@ fn without_clickhouse_owner(view: &View<'_>, service: &Service) -> Option<Need> 
 }
 
 fn connections(view: &View<'_>, service: &Service) -> Vec<Connection> {
-    let declared = view.by_name();
     let connections = service.needs().into_iter().filter_map(|need| {
         let named = need.endpoint;
-        let endpoint = declared.get(&named.component)?.endpoint(&named.endpoint)?;
+        let endpoint = view
+            .declaration(&named.component)?
+            .endpoint(&named.endpoint)?;
         let server = endpoint.behind.as_ref().unwrap_or(&named).clone();
         let has_role = server.endpoint == PRIMARY || server.endpoint == REPLICA;
         (endpoint.protocol == "postgresql" && has_role).then_some(Connection {

@@ -235,7 +235,8 @@ fn services(plan: &Plan) -> BTreeSet<&Name> {
         }
     }
     let migrating = Vec::from_iter(plan.migrations().map(|(service, _)| service));
-    for needed in migrating.iter().flat_map(|own| plan.before_migration(own)) {
+    let needed = migrating.iter().flat_map(|own| plan.before_migration(own));
+    for needed in BTreeMap::from_iter(needed.map(|own| (&own.name, own))).into_values() {
         if !migrating.iter().any(|own| needed.awaits(own)) {
             late.remove(&needed.component);
         }
