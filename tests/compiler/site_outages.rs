@@ -3,6 +3,7 @@
 use lurus_spec::check::loss::time::explain_failover;
 use lurus_spec::guarantees::Guarantees;
 use lurus_spec::ip;
+use lurus_spec::model::Described as _;
 use lurus_spec::prelude::*;
 
 use super::synapse;

@@ -184,8 +184,7 @@ fn balanced(view: &View<'_>, report: &mut Report) {
 /// The smallest pool that common drivers open by default.
 const USUAL_POOL: u32 = 5;
 
-/// Warns if the default share of an instance does not hold one application's pool. The server has `most` connections, of which
-/// `free` are for clients.
+/// Warns if the default share of an instance does not hold one application's pool.
 fn small_share(view: &View<'_>, haproxy: &HaProxy, limits: &Limits, report: &mut Report) {
     let (server, most, free) = (&limits.name, limits.connections.value, limits.free);
     let write = haproxy.shares(free).write;
