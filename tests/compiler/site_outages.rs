@@ -163,7 +163,8 @@ fn the_runbook_of_a_service_with_a_volume_leads_to_its_restore() {
         let worker = service("worker", 8200).on([NODE_2]);
         cluster.add(worker.shares(&main, "media", "/data"));
         if has_backup {
-            cluster.add(Backups::new("backups").on([NODE_3]).of(&main));
+            let backups = Backups::new("backups").on([NODE_3]).of(&main);
+            cluster.add(backups.passphrase_stored("the safe"));
         }
         compiled(&cluster.book(Language::Chinese))
     };

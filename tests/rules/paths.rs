@@ -251,7 +251,7 @@ fn the_pools_of_a_host_are_compared_with_its_proxy() {
     );
     is_fine(workers(pg().max_connections(222), 25));
     // More connections than the memory has room for would only lead to L0507.
-    let small = || pg().memory("1280MiB").max_connections(100);
+    let small = || pg().memory("1280MiB").max_connections(120);
     let advice = r#"`.max_connections(222).memory("1758MiB")` on `pg`"#;
     finds(workers(small(), 25), "Warning L1217", advice);
     is_fine(workers(pg().max_connections(222).memory("1758MiB"), 25));
