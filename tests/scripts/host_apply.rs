@@ -74,11 +74,7 @@ fn each_change_gets_its_own_commands_or_a_refusal() {
         ),
         (
             cluster(app).encryption(Encryption::Offered),
-            &[
-                "restart pg-1",
-                "kill -HUP 1",
-                "the encryption of etcd, the encryption of pg",
-            ],
+            &["kill -HUP 1", "this changes the encryption of pg"],
         ),
     ];
     decides(&cluster(app), &cases);

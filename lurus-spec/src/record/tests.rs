@@ -101,6 +101,7 @@ fn a_component_comes_and_goes_as_a_whole() {
 
 #[test]
 fn a_component_of_another_kind_does_not_find_its_data() {
+    let cluster = || cluster().encryption(crate::model::Encryption::Required);
     let mut before = cluster();
     before.add(Nats::new("queue").on(NODES));
     let mut after = cluster();

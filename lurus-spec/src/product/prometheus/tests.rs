@@ -249,8 +249,9 @@ fn an_expression_is_judged_for_the_server_that_is_pinned() {
 #[test]
 fn servers_have_the_authority_one_step_before_they_scrape_with_it() {
     let found = crate::model::Encryption::ALL.map(|state| {
-        let mut cluster = watched(|prometheus| prometheus).encryption(state);
+        let mut cluster = watched(|prometheus| prometheus);
         cluster.add(crate::product::consul::Consul::new("consul").on(NODES));
+        let cluster = crate::fixture::in_state(cluster, state);
         let jobs = file(
             &cluster,
             "local/config/prometheus-1/prometheus/prometheus.yml",
