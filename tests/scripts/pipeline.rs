@@ -224,6 +224,22 @@ fn every_job_builds_with_the_rust_that_lurus_is_tested_with() {
 }
 
 #[test]
+fn a_new_lock_file_restores_the_older_cache() {
+    assert!(workflow("gitlab.yml")["default"]["cache"]["key"].is_string());
+    for file in ["", "-images", "-release", "-rollout"] {
+        let file = workflow(&format!("github{file}.yml"));
+        for (name, job) in file["jobs"].as_object().unwrap() {
+            let steps = job["steps"].as_array().unwrap().iter();
+            let mut inputs = steps.map(|step| &step["with"]);
+            let cache = inputs.find(|with| with["key"].is_string()).unwrap();
+            let [key, older] = ["key", "restore-keys"].map(|input| cache[input].as_str().unwrap());
+            let rest = key.strip_prefix(older);
+            assert_eq!(rest, Some("${{ hashFiles('Cargo.lock') }}"), "{name}");
+        }
+    }
+}
+
+#[test]
 fn a_danger_without_consent_fails_the_check_after_its_comment() {
     for (file, list) in [
         ("github.yml", "/jobs/generated/steps"),
