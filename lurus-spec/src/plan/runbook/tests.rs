@@ -139,6 +139,7 @@ fn clusters() -> [Cluster; 6] {
     let pg = small.add(pg.database(moving("shop")).database(moving("blog")));
     small.add(HaProxy::new("haproxy").on([NODES[0]]).postgres(&pg));
     let web = Service::new("web", ImageRef::new("app")).on([NODES[0]]);
+    let web = web.volume("uploads", "/uploads", "1GiB");
     small.add(web.env("DATABASE_URL", pg.primary().dsn("shop")));
     let backups = Backups::new("backups").on([NODES[2]]).of(&pg);
     small.add(backups.passphrase_stored("a safe"));
