@@ -94,11 +94,14 @@ pub(crate) fn system() -> Cluster {
     cluster
 }
 
-/// A cluster without components on the hosts of `minimal`, which also has this target.
+/// A plaintext cluster without components on the hosts of `minimal`, which also has this target.
 pub(crate) fn whole() -> Cluster {
     let cluster = Cluster::new("whole", minimal::inventory()).target("k3s");
     let cluster = cluster.book(Language::English).book(Language::Chinese);
-    let mut cluster = cluster.network(DATA).trusts(DATA);
+    let mut cluster = cluster
+        .network(DATA)
+        .trusts(DATA)
+        .encryption(Encryption::Off);
     for (missing, target) in DONE_WITHOUT {
         cluster.omit(missing, target);
     }

@@ -32,7 +32,8 @@ fn refuses(expected: &[&str], change: impl FnOnce(&mut Parts)) {
     };
     change(&mut parts);
     let inventory = Inventory::new(parts.networks, parts.hosts, images());
-    let mut cluster = Cluster::new("test", inventory).network(DATA).trusts(DATA);
+    let cluster = Cluster::new("test", inventory).network(DATA).trusts(DATA);
+    let mut cluster = cluster.encryption(Encryption::Off);
     cluster.omit(TargetFeature::Hosts, "local");
     let etcd = cluster.add(parts.etcd);
     let patroni = Patroni::new("pg").on(NODES).etcd(&etcd).database("app");
