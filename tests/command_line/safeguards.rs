@@ -80,7 +80,7 @@ const TABLE: &[(&str, [Cell; 7])] = &[
 const APPLY: &str = "apply.sh";
 
 /// The commands that change no running cluster. `down` and `e2e` end a whole local one, and `exec` and `psql` do what they are told.
-const OTHERS: &str = "gen diff check verify explain options graph pins history images set-image \
+const OTHERS: &str = "gen diff check completions verify explain options graph pins history images set-image \
                       status logs queries tunnel down e2e exec psql";
 
 const JOURNAL: &str = r#"{"began":"2027-01-01 10:00:00","id":"restore pg","title":"the restore of pg","command":"cargo xtask restore shop pg","values":{},"steps":["stop","overwrite"],"done":1}"#;

@@ -28,7 +28,8 @@ def show(keepers: Any, name: str, store: dict[str, Any]) -> None:
 
 
 def show_json(keepers: Any, name: str, store: dict[str, Any]) -> None:
-    backups, ranges = [], []
+    backups: list[dict[str, Any]] = []
+    ranges: list[dict[str, str]] = []
     for stanza in store.get("archives", []):
         history = History(stanza)
         for backup in history.backups:
