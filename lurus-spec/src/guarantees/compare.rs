@@ -6,8 +6,8 @@ use std::fmt;
 use super::access::Site;
 use super::fact::{Key, REMARK};
 use super::{
-    Admission, DENIED, Fact, Guarantees, HOST, Kind, MAINTENANCE, NOBODY, PASSWORD, Verb, grants,
-    warning,
+    Admission, DENIED, Fact, Guarantees, HOST, Kind, MAINTENANCE, NOBODY, OUTAGE, PASSWORD, Verb,
+    grants, warning,
 };
 use crate::migrations::guarantees::Unversioned;
 
@@ -35,6 +35,13 @@ impl Change {
         self.new
             .as_ref()
             .is_some_and(|new| new.ends_with(MAINTENANCE))
+    }
+
+    /// `example.com is down while node-1 is`, if it is a new outage of a site that a claim accepts.
+    pub fn new_outage(&self) -> Option<String> {
+        let (_, site) = self.subject.split_once('/')?;
+        let (_verb, text) = self.new.as_ref()?.split_once(' ')?;
+        Some(format!("{site} is down {}", text.strip_prefix(OUTAGE)?))
     }
 
     /// Whether it is about who may request a path of a site.

@@ -39,6 +39,9 @@ pub(crate) const PASSWORD: &str = "a password";
 /// What a site allows that answers every request with 503.
 pub(crate) const MAINTENANCE: &str = "a maintenance page in place of all routes";
 
+/// What stands before the failure that takes a site down.
+pub(crate) const OUTAGE: &str = "that it is down ";
+
 /// What stands before the repository of an image.
 pub(crate) const REPOSITORY: &str = "image repository = ";
 

@@ -28,16 +28,16 @@ pub(crate) struct SiteOutage<'a> {
 }
 
 impl SiteOutage<'_> {
-    /// `SUBJECT is down while node-1 is`, for a subject that stands for the site.
-    pub(crate) fn sentence(&self, subject: &str) -> String {
+    /// What follows "is down": `for /media/ while node-1 is`.
+    pub(crate) fn when(&self) -> String {
         let lost = self.lost.iter().map(|domain| match domain {
             Domain::Host(host) => (*host).to_owned(),
             Domain::Zone(zone) => format!("zone {zone}"),
         });
         let verb = if self.lost.len() == 1 { "is" } else { "are" };
         let route = self.route.as_ref();
-        let part = route.map_or_default(|route| format!(" for {route}"));
-        format!("{subject} is down{part} while {} {verb}", listed(lost))
+        let part = route.map_or_default(|route| format!("for {route} "));
+        format!("{part}while {} {verb}", listed(lost))
     }
 }
 

@@ -91,7 +91,7 @@ pub fn explain_failover(cluster: &Cluster) -> String {
     let mut said = BTreeSet::new();
     for one in site_claims(&view.site, &view.by_component) {
         for outage in &one.outages {
-            let sentence = outage.sentence(one.site.as_str());
+            let sentence = format!("{} is down {}", one.site, outage.when());
             if said.insert(sentence.clone()) {
                 text += &format!("{sentence}: the claim excepts {}\n", listed(&outage.causes));
             }

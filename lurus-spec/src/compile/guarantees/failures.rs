@@ -8,7 +8,7 @@ use crate::check::loss::{
 };
 use crate::check::recovery::is_lost_with;
 use crate::component::Checked;
-use crate::guarantees::{CLUSTER, Fact, Kind, Verb, Writer};
+use crate::guarantees::{CLUSTER, Fact, Kind, OUTAGE, Verb, Writer};
 use crate::model::{Loss, Recovery};
 use crate::product::rules::failover::pause_of;
 use crate::words::listed;
@@ -91,7 +91,7 @@ fn of_site(site: &SiteClaim<'_>, facts: &mut Vec<Fact>) {
     let subject = format!("{}/{}", site.edge, site.site);
     let mut own = Writer::new(facts, subject, Kind::Survival);
     for outage in outages {
-        own.notes(&format!("that {}", outage.sentence("it")));
+        own.notes(&format!("{OUTAGE}{}", outage.when()));
     }
     let smallest = outages.first();
     let survived = smallest.map_or(claim.count, |outage| outage.lost.len() - 1);

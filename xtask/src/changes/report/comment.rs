@@ -34,7 +34,7 @@ impl Report {
         for Section { title, lines } in self.risks() {
             head += &Part::open(&format!("⚠️ {title}"), Block::Output).printed(&lines);
         }
-        if let Some(Section { title, lines }) = self.felt() {
+        for Section { title, lines } in self.user_impact() {
             head += &Part::open(&title, Block::Output).printed(&lines);
         }
         let against = commit.map_or_else(|| Markdown::text("the files on disk"), Markdown::code);

@@ -104,8 +104,19 @@ impl Report {
         lines
     }
 
+    /// What the change means for users: during the rollout, and when a host fails. No format cuts these either.
+    pub(super) fn user_impact(&self) -> Vec<Section> {
+        let outages = self.clusters.iter().flat_map(|cluster| {
+            let changes = cluster.guarantees.iter();
+            let outages = changes.filter_map(guarantees::Change::new_outage);
+            outages.map(|outage| format!("{}: {outage}", cluster.name))
+        });
+        let outages = Section::new("Outages that the claims accept", outages);
+        self.felt().into_iter().chain(outages).collect()
+    }
+
     /// A line for the clusters whose users will feel the same.
-    pub(super) fn felt(&self) -> Option<Section> {
+    fn felt(&self) -> Option<Section> {
         let clusters = self.clusters.iter().filter_map(|cluster| {
             let closed = cluster
                 .guarantees
@@ -183,7 +194,7 @@ impl Report {
             for change in cluster
                 .guarantees
                 .iter()
-                .filter(|one| one.weakens == weaken)
+                .filter(|one| one.weakens == weaken && one.new_outage().is_none())
             {
                 let sentence = change.to_string();
                 let rest = sentence.strip_prefix(&change.subject).unwrap_or(&sentence);

@@ -1,6 +1,7 @@
 use std::any::Any;
 
 use lurus_spec::model::Accept as _;
+use lurus_spec::name;
 use lurus_spec::prelude::{
     Alertmanager, Backups, Check, Cluster, Etcd, HostRef, ImageRef, Inventory, NetworkRef, Patroni,
     Receiver, Service, SqlUser,
@@ -278,6 +279,31 @@ fn what_is_cut_is_counted_and_is_never_a_risk() {
             "{text}"
         );
         assert_eq!(text.contains("ä1\n"), risks < 2_000);
+    }
+}
+
+#[test]
+fn a_first_claim_says_which_host_takes_a_site_down() {
+    let on_one_host = |is_claimed| {
+        with(|cluster| {
+            set(cluster, |web: Service| web.on([HostRef::new("node-2")]));
+            let claim = &mut cluster.survives[0].value;
+            claim.except.extend([name!("web"), name!("edge")]);
+            cluster.survives.retain(|_| is_claimed);
+        })
+    };
+    let outage = "shop: shop.example.com is down while node-2 is\n";
+    let text = comment(&on_one_host(false), &on_one_host(true), None);
+    let section = format!("**Outages that the claims accept**\n\n```text\n{outage}```");
+    assert!(text.contains(&section), "{text}");
+    assert!(!text.contains("Guarantees that weaken"), "{text}");
+
+    let mut report = report(&["shop"], &[]);
+    let after = "edge/shop.example.com survival: notes that it is down while node-2 is";
+    let before = Guarantees::parse("pg reach: notes a");
+    report.clusters[0].guarantees = Guarantees::parse(after).changes_since(&before);
+    for text in [report.overview(), report.text()] {
+        assert!(text.contains(outage), "{text}");
     }
 }
 

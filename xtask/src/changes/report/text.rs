@@ -12,7 +12,7 @@ impl Report {
     /// Everything but the changed lines.
     pub(crate) fn text(&self) -> String {
         let mut out = printed(&self.risks(), ERROR, usize::MAX);
-        out += &printed(self.felt().as_slice(), HEADING, usize::MAX);
+        out += &printed(&self.user_impact(), HEADING, usize::MAX);
         out += &printed(&self.causes(), HEADING, usize::MAX);
         out += &printed(&self.guarantees(false), HEADING, usize::MAX);
         for cluster in self.clusters.iter().filter(|one| !one.files.is_empty()) {
@@ -29,7 +29,7 @@ impl Report {
     /// The same, shortened to a screen. All risks stay.
     pub(crate) fn overview(&self) -> String {
         let risks = printed(&self.risks(), ERROR, usize::MAX)
-            + &printed(self.felt().as_slice(), HEADING, usize::MAX);
+            + &printed(&self.user_impact(), HEADING, usize::MAX);
         let causes = self.causes();
         let steps = Overview::of(&self.prices, &self.fresh);
         // The steps of an order are indented, and its warnings are not.
