@@ -75,15 +75,16 @@ pub(super) fn page(sheet: &Sheet<'_>, part: &Part<'_>) -> Vec<Block> {
         let found = found.filter(|found| *found != Markdown::default());
         Markdown::written(format!("**{name}**: {}", Markdown::joined(found, " — ")))
     });
-    blocks.push(Block::List(rows.collect()));
-    let mut declared = facts.checked.declarations.values();
-    if declared.any(|declared| !declared.written_rules.is_empty()) {
-        blocks.push(sentence(phrases.own_alerts));
-    }
+    let mut rows = Vec::from_iter(rows);
     if facts.checked.site.has_certificates() {
         let rotate = format!("cargo xtask secrets rotate {folder} --on {target}");
-        blocks.push(sentence((phrases.certificate_expired)(&rotate)));
+        rows.push(Markdown::written((phrases.certificate_expired)(&rotate)));
     }
+    let mut declared = facts.checked.declarations.values();
+    if declared.any(|declared| !declared.written_rules.is_empty()) {
+        rows.push(Markdown::written(phrases.own_alerts));
+    }
+    blocks.push(Block::List(rows));
     if part.has(ProcedureKind::Recovery) {
         let (title, says) = phrases.recovery;
         blocks.push(chapter(anchor(ProcedureKind::Recovery), title));
