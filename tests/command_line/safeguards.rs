@@ -218,12 +218,19 @@ impl Rig {
             }
             Anyway(name) => {
                 let advises = !is_planned && said.contains(&format!("`--anyway={name}`"));
-                // The advice is enough.
-                let advised = said
-                    .split('`')
-                    .filter(|words| words.starts_with("--anyway="));
-                let (is_planned, waived) = plan(&Vec::from_iter(advised).join(" "));
+                // The advice is enough, and a second refusal may follow the first.
+                let follow = |said: &str| {
+                    let advised = said
+                        .split('`')
+                        .filter(|words| words.starts_with("--anyway="));
+                    plan(&Vec::from_iter(advised).join(" "))
+                };
+                let (mut is_planned, mut waived) = follow(&said);
                 said += &waived;
+                if !is_planned {
+                    (is_planned, waived) = follow(&said);
+                    said += &waived;
+                }
                 advises && is_planned && waived.contains(&format!("`--anyway` waives {name}: "))
             }
             Waives(words) => is_planned && said.contains(words),

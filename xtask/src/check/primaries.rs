@@ -35,6 +35,11 @@ pub(crate) fn among<'m>(
     Ok(leaders)
 }
 
+/// Adds the flag to a refusal of [`among`], for the commands that have it.
+pub(crate) fn name_waiver(refusal: Failure) -> Failure {
+    refusal.then("to go on without its answer, add `--anyway=unknown-primary`")
+}
+
 /// Refuses to start replicas empty while their store has no known primary. Each comes with the host that it leaves.
 pub(crate) fn must_vouch<'m>(
     plan: &Plan,

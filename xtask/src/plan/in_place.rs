@@ -73,7 +73,8 @@ impl<'a> InPlace<'a> {
             hosts,
             silent: silent.collect(),
             states,
-            leaders: primaries::among(observed, plan, on, is_tolerant, plan.members())?,
+            leaders: primaries::among(observed, plan, on, is_tolerant, plan.members())
+                .map_err(primaries::name_waiver)?,
             observed: observed.clone(),
             waivers,
         })

@@ -126,7 +126,8 @@ impl Rollout<'_> {
             pass: self.pass,
             waivers,
             skips_migrations: self.skips_migrations,
-            leaders: &primaries::among(&answers, self.plan, On::K3s, is_tolerant, running)?,
+            leaders: &primaries::among(&answers, self.plan, On::K3s, is_tolerant, running)
+                .map_err(primaries::name_waiver)?,
             alerts: answers.alerts.clone(),
         };
         let mut found = survey.refused.clone();

@@ -27,7 +27,8 @@ impl Planner<'_> {
     pub(super) fn roles(&self, observed: &Observed, change: &Change<'_>) -> Result<Roles, Failure> {
         let members = self.possible_primaries(observed, change);
         let is_tolerant = self.waivers.cover(Risk::UnknownPrimary);
-        let leaders = primaries::among(observed, self.plan, On::Hosts, is_tolerant, members)?;
+        let leaders = primaries::among(observed, self.plan, On::Hosts, is_tolerant, members)
+            .map_err(primaries::name_waiver)?;
         primaries::must_vouch(self.plan, &leaders, replicas_that_move(change))?;
         primaries::must_stay(self.plan, &leaders, last_members(self.plan, change))?;
         let notes = observed.hosts.iter().map(|(host, facts)| {
