@@ -26,7 +26,8 @@ pub(crate) fn services(count: u16) -> Cluster {
     let pg = Patroni::new("pg").on(hosts).etcd(&etcd).database("app");
     let pg = cluster.add(pg.memory("128GiB").max_connections(4000));
     cluster.add(HaProxy::new("haproxy").on(hosts).postgres(&pg));
-    let cache = cluster.add(Redis::new("cache").on([hosts[0]]));
+    let cache = Redis::new("cache").on([hosts[0]]);
+    let cache = cluster.add(cache.may_be_lost("it is a cache"));
     let certificate = Certificate::new("web").covers("*.example.com");
     let mut edge = Nginx::new("edge").on(hosts).certificate(certificate);
     for number in 0..count {
