@@ -167,12 +167,14 @@ impl ProjectFiles {
         self.services.is_empty()
     }
 
+    pub(super) fn has(&self, service: &str) -> bool {
+        self.services.contains_key(service)
+    }
+
     /// The services that `other` does not have.
     pub(super) fn without(&self, other: &Self) -> Vec<&str> {
         let services = self.services.keys().map(String::as_str);
-        services
-            .filter(|name| !other.services.contains_key(*name))
-            .collect()
+        services.filter(|name| !other.has(name)).collect()
     }
 }
 

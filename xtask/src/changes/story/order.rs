@@ -250,7 +250,7 @@ fn hosts<'c>(
     let mut hosts: BTreeMap<&str, Host<'_>> = BTreeMap::new();
     for (path, read) in compose {
         if let (Some((host, _)), Ok(project)) = (of_host(path.as_str(), &place, plan), read) {
-            hosts.entry(host).or_default().project = Some(project);
+            hosts.entry(host).or_default().set_project(project);
         }
     }
     for diff in &comparison.diffs {
@@ -323,7 +323,7 @@ fn work<'p>(plan: &'p Plan, hosts: &BTreeMap<&str, Host<'_>>, changes: &[Change]
     }
     let mut turns = Vec::new();
     // The hosts that still run members whose places others take.
-    let exchanging = hosts.iter().filter(|(_, host)| host.exchanges());
+    let exchanging = hosts.iter().filter(|(_, host)| host.exchanges);
     let mut occupied: BTreeSet<&str> = exchanging.map(|(name, _)| *name).collect();
     for turn in &plan.order {
         // New members are refused by those that do not know them yet.
@@ -500,7 +500,7 @@ fn told<'p>(
         || stores_behind(plan, component).any(|store| grows(plan, hosts, &store.component));
     for (name, members) in plan.placed(component) {
         let host = hosts.get(name.as_str());
-        let Some(host) = host.filter(|host| host.exchanges() == exchanges) else {
+        let Some(host) = host.filter(|host| host.exchanges == exchanges) else {
             continue;
         };
         for member in members {

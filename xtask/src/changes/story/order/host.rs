@@ -20,6 +20,8 @@ const FILTER: &str = "system/etc/nftables.conf";
 pub(super) struct Host<'c> {
     /// The old and the new compose project.
     pub(super) project: Option<&'c (ProjectFiles, ProjectFiles)>,
+    /// Whether new members take the place of others, whose ports they may use: neither can run beside the other.
+    pub(super) exchanges: bool,
     /// The changed files, by their paths in the folder of the host.
     pub(super) files: BTreeMap<&'c str, &'c FileDiff>,
     /// Members that are recreated in any case.
@@ -29,16 +31,15 @@ pub(super) struct Host<'c> {
 }
 
 impl<'c> Host<'c> {
-    /// Whether new members take the place of others, whose ports they may use: neither can run beside the other.
-    pub(super) fn exchanges(&self) -> bool {
-        self.project.is_some_and(|(before, after)| {
-            !before.without(after).is_empty() && !after.without(before).is_empty()
-        })
+    pub(super) fn set_project(&mut self, project: &'c (ProjectFiles, ProjectFiles)) {
+        let (before, after) = project;
+        self.exchanges = !before.without(after).is_empty() && !after.without(before).is_empty();
+        self.project = Some(project);
     }
 
     pub(super) fn is_new(&self, member: &str) -> bool {
         let project = self.project;
-        project.is_some_and(|(before, after)| after.without(before).contains(&member))
+        project.is_some_and(|(before, after)| after.has(member) && !before.has(member))
     }
 
     pub(super) fn lacks(&self, member: &str) -> bool {
