@@ -4,9 +4,12 @@
 
 use std::collections::BTreeSet;
 
+use lurus_spec::Compiled;
 use lurus_spec::check::check;
 use lurus_spec::component::observe::Alert;
 use lurus_spec::literal::Image;
+use lurus_spec::migrations::alerts::renamed;
+use lurus_spec::model::RuleFile;
 use lurus_spec::prelude::*;
 use lurus_spec::product::BUILT_IN;
 use lurus_spec::promql;
@@ -262,7 +265,7 @@ fn thresholds_follow_the_number_of_members() {
         let counting = [
             "EtcdQuorumLost",
             "EtcdQuorumAtRisk",
-            "NATSClusterSizeChanged",
+            "NatsRoutesMissing",
             "RedisClusterNodesMissing",
             "AlertmanagerClusterSplit",
         ];
@@ -281,22 +284,49 @@ fn thresholds_follow_the_number_of_members() {
     assert_eq!(thresholds(5, 4), ["< 3", "== 3", "< 4", "< 8", "< 5"]);
 }
 
+/// Each store with one member, for which the runbook has no procedures about failover.
+fn alone() -> Cluster {
+    let mut cluster = on_nodes("alone");
+    let host = [NODES[0]];
+    let etcd = cluster.add(Etcd::new("etcd").on(host));
+    cluster.add(Patroni::new("pg").on(host).etcd(&etcd));
+    cluster.add(Nats::new("nats").on(host));
+    cluster.add(Consul::new("consul").on(host));
+    cluster.add(NodeExporter::new("node-exporter").on(NODES));
+    cluster
+}
+
+/// Whether the link leads to a procedure, and not to the section that an alert without one gets.
+fn is_procedure(cluster: &Compiled, url: &str) -> bool {
+    let (page, anchor) = url.split_once('#').expect("an anchor");
+    let page = read(cluster, &format!("{}/{page}", cluster.name));
+    let anchor = format!("<a id=\"{anchor}\"></a>");
+    let mut headings = page.lines().filter(|line| line.starts_with("## "));
+    // The heading of a procedure has its kind, a colon, and its title.
+    headings.any(|heading| heading.contains(&anchor) && heading.contains(": "))
+}
+
 #[test]
-fn every_critical_alert_leads_to_a_procedure_and_inhibition_names_real_alerts() {
+fn every_alert_links_to_a_procedure_and_inhibition_names_real_alerts() {
     let (mut known, mut inhibited, mut missing) =
         (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
     let mut replicated = on_nodes("replicated");
     let cache = replicated.add(Redis::new("cache").on(NODES));
     replicated.add(HaProxy::new("haproxy").on(NODES).redis(&cache, 6380));
-    let own = [others(), sharded(), replicated, shop::clusters().remove(0)]
-        .map(|cluster| compiled(&cluster));
-    for cluster in own.iter().chain(&crate::compiled::SAMPLE[..1]) {
-        let page = format!("{}/book/hosts/README.md", cluster.name);
+    let own = [
+        others(),
+        sharded(),
+        alone(),
+        replicated,
+        shop::clusters().remove(0),
+    ]
+    .map(|cluster| compiled(&cluster));
+    for cluster in own.iter().chain(crate::compiled::SAMPLE.iter()) {
         let files = cluster
             .tree
             .iter()
             .map(|(path, file)| (path.as_str(), &file.text));
-        for (path, text) in files.filter(|(path, _)| path.contains("/hosts/")) {
+        for (path, text) in files {
             if path.ends_with("/alertmanager/alertmanager.yml") {
                 let matchers = text.lines().filter(|line| line.contains("alertname"));
                 let words = matchers.flat_map(|line| line.split(|c: char| !c.is_alphanumeric()));
@@ -319,21 +349,50 @@ fn every_critical_alert_leads_to_a_procedure_and_inhibition_names_real_alerts() 
                 .iter()
                 .flat_map(|group| group["rules"].as_array().unwrap())
             {
-                let name = rule["alert"].as_str().unwrap_or_default();
+                let Some(name) = rule["alert"].as_str() else {
+                    continue;
+                };
                 known.insert(name.to_owned());
-                if rule["labels"]["severity"] == "critical" {
-                    assert!(rule["annotations"]["runbook_url"].is_string(), "{name}");
-                    if !read(cluster, &page).contains(&format!("[{name}](")) {
-                        missing.insert(format!("{}: {name}", cluster.name));
-                    }
+                let url = rule["annotations"]["runbook_url"].as_str().expect(name);
+                if !is_procedure(cluster, url) {
+                    missing.insert(format!("{}: {name}: {url}", cluster.name));
                 }
             }
         }
     }
-    assert!(missing.is_empty(), "without a procedure: {missing:?}");
+    assert!(missing.is_empty(), "without a procedure: {missing:#?}");
     assert!(
         inhibited.contains("HostDown") && inhibited.is_subset(&known),
         "{:?}",
         &inhibited - &known
     );
+}
+
+#[test]
+fn a_rule_that_reads_a_renamed_alert_is_told_the_new_name() {
+    let rules = "groups:\n- name: team\n  rules:\n  - record: job:stalled:count\n    \
+                 expr: count(ALERTS{alertname=~\"HostDown|ArchiveStands\"})\n";
+    let mut cluster = empty();
+    let prometheus = Prometheus::new("prometheus").on(NODES);
+    cluster.add(prometheus.rule_files([RuleFile::new("spec/rules/team.yml", rules)]));
+    let findings = format!("{:?}", crate::compiled::described(&cluster));
+    assert!(
+        findings.contains("write `WalArchivingStalled`"),
+        "{findings}"
+    );
+}
+
+#[test]
+fn the_changelog_lists_renamed_alerts_as_the_program_knows_them() {
+    let changelog = include_str!("../../CHANGELOG.md");
+    let (_, rest) = changelog
+        .split_once("### Renamed alerts")
+        .expect("a section");
+    let (section, _) = rest.split_once("\n#").expect("a next section");
+    let rows = Vec::from_iter(section.lines().filter(|line| line.starts_with("| `")));
+    assert!(rows.len() > 30, "{section}");
+    for row in rows {
+        let cells = Vec::from_iter(row.split('`'));
+        assert_eq!(renamed(cells[1]).as_deref(), Some(cells[3]));
+    }
 }

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::book::alerts::Alerts;
 use crate::book::phrases::Phrases;
 use crate::book::place::{Page, Sheet, anchor, dependents_of};
 use crate::book::{Part, SEPARATOR};
@@ -68,19 +69,6 @@ fn logs(target: &dyn Target, plan: &Plan, acts: &[(&Member, &Act)]) -> String {
     format!("cargo xtask logs {folder} {names} --on {on}")
 }
 
-/// Where a procedure stands on the page of its component.
-pub(super) fn place_of(procedure: &Procedure) -> String {
-    let id = procedure.id.chars();
-    let id: String = id
-        .filter(|character| character.is_alphanumeric() || *character == '-')
-        .collect();
-    // The whole kind has a place of this name.
-    match ProcedureKind::ALL.iter().any(|kind| kind.as_str() == id) {
-        true => format!("{id}-1"),
-        false => id,
-    }
-}
-
 pub(super) fn page(sheet: &Sheet<'_>, part: &Part<'_>, component: &Name) -> Vec<Block> {
     let phrases = sheet.phrases;
     let target = part.target.name();
@@ -106,21 +94,25 @@ pub(super) fn page(sheet: &Sheet<'_>, part: &Part<'_>, component: &Name) -> Vec<
         blocks.push(Block::List(about));
     }
     let checks = checks(part, component);
+    let mut alerts = Alerts::of(sheet.facts, component);
     for kind in ProcedureKind::ALL {
         for (index, (number, procedure)) in part.procedures(component, kind).enumerate() {
+            let place = Procedure::anchor(&procedure.id);
             let first = (index == 0).then(|| Markdown::anchor(kind.as_str()));
             let title = Markdown::written(format!(
                 "{}{}{}{}{}",
                 first.unwrap_or_default(),
-                Markdown::anchor(place_of(procedure)),
+                Markdown::anchor(&place),
                 (phrases.kind)(kind),
                 phrases.colon,
                 phrases.say(&procedure.title)
             ));
             blocks.push(Block::Heading(2, title));
+            blocks.extend(alerts.take(sheet, &place));
             blocks.extend(steps(sheet, part, (component, number), procedure, &checks));
         }
     }
+    blocks.extend(alerts.into_sections(sheet));
     blocks
 }
 

@@ -1,15 +1,12 @@
 //! The runbook's index, in the cluster's folder: which page is about what.
 //!
-//! In: facts and phrases. Out: blocks. Alerts and older links point to anchors of this page, so
-//! each anchor is here, next to a link to its page.
+//! In: facts and phrases. Out: blocks.
 
-use std::collections::BTreeSet;
-
+use crate::book::SEPARATOR;
 use crate::book::blocks::{head, heading, names, sentence};
 use crate::book::diagram::diagram;
 use crate::book::place::{CHANGE_SECRET, ORDER, Page, START, Sheet, anchor, chapter_page};
 use crate::book::topology::topology;
-use crate::book::{SEPARATOR, front};
 use crate::file_tree::header;
 use crate::literal::Name;
 use crate::markdown::{Block, Markdown};
@@ -108,9 +105,9 @@ fn chapters(sheet: &Sheet<'_>) -> Block {
     let phrases = sheet.phrases;
     let has = |kind| sheet.facts.parts.iter().any(|part| part.has(kind));
     let mut chapters = vec![
-        (vec!["check", "failure"], phrases.wrong),
-        (vec![START], phrases.start),
-        (vec![ORDER], phrases.order),
+        (anchor(ProcedureKind::Check), phrases.wrong),
+        (START, phrases.start),
+        (ORDER, phrases.order),
     ];
     for (kind, (title, _)) in [
         (ProcedureKind::Recovery, phrases.recovery),
@@ -126,21 +123,19 @@ fn chapters(sheet: &Sheet<'_>) -> Block {
             } else {
                 chapters.len()
             };
-            chapters.insert(at, (vec![anchor(kind)], title));
+            chapters.insert(at, (anchor(kind), title));
         }
     }
     if !sheet.facts.plan().secrets.is_empty() {
-        chapters.push((vec![CHANGE_SECRET], phrases.change_secret));
+        chapters.push((CHANGE_SECRET, phrases.change_secret));
     }
-    let rows = chapters.into_iter().map(|(places, title)| {
-        let anchors = places.iter().map(Markdown::anchor);
-        let title = Markdown::joined(anchors.chain([Markdown::text(title)]), "");
+    let rows = chapters.into_iter().map(|(place, title)| {
         let links = sheet.facts.parts.iter().map(|part| {
             let target = part.target.name();
-            let page = chapter_page(target, places[0]).unwrap_or(Page::Front(target));
-            Markdown::text(target).link(sheet.place(page, places[0]))
+            let page = chapter_page(target, place).unwrap_or(Page::Front(target));
+            Markdown::text(target).link(sheet.place(page, place))
         });
-        vec![title, Markdown::joined(links, SEPARATOR)]
+        vec![Markdown::text(title), Markdown::joined(links, SEPARATOR)]
     });
     let rows = rows.collect();
     let head = [phrases.chapter, phrases.target].map(Markdown::text);
@@ -154,13 +149,15 @@ fn components_table(sheet: &Sheet<'_>) -> Block {
     for component in &facts.checked.cluster.components {
         components.push((&component.meta().name.value, component.kind()));
     }
-    components.sort_unstable();
+    components.sort_by_cached_key(|&(name, _)| facts.stores_first(name));
     let rows = components.into_iter().map(|(name, kind)| {
         let own = || {
             let workloads = facts.plan().workloads.iter();
             workloads.filter(|workload| &workload.component == name)
         };
-        let what = own().map(|workload| {
+        // The component's page also has its exporters and tasks.
+        let main = own().min_by_key(|workload| workload.kind != Kind::Service);
+        let what = main.map(|workload| {
             let summary = phrases.say(&workload.summary);
             Markdown::text(match workload.kind {
                 Kind::Service => (phrases.service)(workload.members.len(), summary),
@@ -178,31 +175,19 @@ fn components_table(sheet: &Sheet<'_>) -> Block {
                 hosts.push(member.host.as_str());
             }
         }
-        let mut anchors: Vec<String> = Vec::new();
-        for kind in ProcedureKind::ALL {
-            let mut parts = facts.parts.iter();
-            if parts.any(|part| part.procedures(name, kind).next().is_some()) {
-                anchors.push(format!("{}-{name}", anchor(kind)));
-            }
-        }
-        anchors.extend(front::alerts(facts, name).map(|(alert, _)| alert.to_lowercase()));
-        let mut places = BTreeSet::new();
-        anchors.retain(|anchor| places.insert(anchor.clone()));
         let parts = facts.parts.iter();
         let parts = parts.filter(|part| part.components().any(|known| known == name));
         let pages = parts.map(|part| {
             let target = part.target.name();
             Markdown::text(target).link(sheet.to(Page::Component(target, name)))
         });
-        let pages = Markdown::joined(pages, SEPARATOR);
-        let anchors = anchors.iter().map(Markdown::anchor);
         vec![
             Markdown::text(name),
             Markdown::text(kind),
-            Markdown::joined(what.chain(unit), phrases.semicolon),
+            what.or(unit).unwrap_or_default(),
             names(phrases, &hosts),
             configuration(sheet, name).unwrap_or_else(|| Markdown::text("")),
-            Markdown::joined(anchors.chain([pages]), ""),
+            Markdown::joined(pages, SEPARATOR),
         ]
     });
     let rows = rows.collect();

@@ -4,8 +4,7 @@
 //! In: a checked cluster and its plans. Out: Markdown files. An operator runs one
 //! target, at night, with one thing broken. So each target has its own pages: a front page that
 //! leads from an alert or a symptom to what to do, a page for each component, and one for planned
-//! maintenance. The README of the cluster's folder leads there, also from links that are older than
-//! the pages.
+//! maintenance. The README of the cluster's folder leads there.
 //!
 //! Git merges the pages line by line. So no line counts or lists all components, and the page of a component does not
 //! list those that depend on it.
@@ -13,6 +12,7 @@
 //! It knows no product, and knows a target only through [`Target`]. Texts about a product come from its component. Both
 //! languages share one [`Facts`] and one list of pages; only the [`Phrases`] differ.
 
+mod alerts;
 mod blocks;
 mod component;
 mod diagram;
@@ -35,7 +35,7 @@ use std::thread;
 
 use crate::check::loss::{SurvivalRow, survival_table};
 use crate::check::recovery::{RecoveryTable, recovery_table};
-use crate::component::Checked;
+use crate::component::{Checked, Data};
 use crate::file_tree::{File, FileTree, header};
 use crate::literal::Name;
 use crate::markdown::{self, Block, Markdown};
@@ -149,6 +149,18 @@ impl<'a> Facts<'a> {
             [] => language == Language::English,
             named => named.iter().any(|set| set.value == language),
         }
+    }
+
+    /// The key that sorts stores first, since their failures cost most: those with users' data, then those that others elect in.
+    fn stores_first<'n>(&self, name: &'n Name) -> (bool, bool, &'n Name) {
+        let mut components = self.checked.cluster.components.iter();
+        let component = components.find(|component| component.meta().name.value == *name);
+        let data = component.and_then(|component| component.data(&self.checked.site));
+        let has_data = matches!(data, Some(Data::Copied(_) | Data::Files(_)));
+        let declared = self.checked.declarations.get(name).into_iter();
+        let mut groups = declared.flat_map(|declared| &declared.groups);
+        let has_quorum = groups.any(|group| group.quorum.is_some());
+        (!has_data, !has_data && !has_quorum, name)
     }
 
     fn has_both(&self) -> bool {

@@ -69,6 +69,10 @@ pub(super) struct Phrases {
     pub(super) which_is_lost: &'static str,
     /// How to find the right page.
     pub(super) find: &'static str,
+    /// Before the name of an alert.
+    pub(super) alert: &'static str,
+    /// The heading of their index.
+    pub(super) alerts: &'static str,
     /// For alerts that the team has written.
     pub(super) own_alerts: &'static str,
     /// What to do when a certificate for TLS between members has expired, from the command that rotates secrets.

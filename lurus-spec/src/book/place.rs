@@ -65,7 +65,7 @@ impl<'a> Page<'a> {
     }
 }
 
-/// The place of a chapter, the same in every language. Links to it are older than the pages.
+/// The place of a chapter, the same in every language.
 pub(super) fn anchor(kind: ProcedureKind) -> &'static str {
     match kind {
         ProcedureKind::Check => "check",

@@ -192,29 +192,13 @@ fn links_lead_somewhere() {
     assert!(links > 500, "only {links} links");
 }
 
-/// The book was one page once, and people have kept links to its places.
 #[test]
-fn older_links_lead_to_the_right_row() {
+fn the_readme_has_no_anchors_and_short_cells() {
     let page = &pages_of(&everything())["test/README.md"];
-    for (place, leads) in [
-        ("check", "book/hosts/README.md#check"),
-        ("failure", "book/hosts/README.md#check"),
-        ("recovery", "book/hosts/README.md#recovery"),
-        ("switchover", "book/local/planned.md#switchover"),
-        ("fail-back", "book/hosts/planned.md#fail-back"),
-        ("resize", "book/hosts/planned.md#resize"),
-        ("move", "book/hosts/planned.md#move"),
-        ("start", "book/hosts/planned.md#start"),
-        ("order", "book/hosts/planned.md#order"),
-        ("change-secret", "book/hosts/planned.md#change-secret"),
-        ("failure-pg", "book/hosts/components/pg.md"),
-        ("recovery-backups", "book/local/components/backups.md"),
-        ("fail-back-redis", "book/hosts/components/redis.md"),
-    ] {
-        let anchor = format!("<a id=\"{place}\"></a>");
-        let row = page.lines().find(|line| line.contains(&anchor));
-        let row = row.unwrap_or_else(|| panic!("no place {place}"));
-        assert!(row.contains(&format!("]({leads})")), "{place}: {row}");
+    assert!(!page.contains("<a id="), "{page}");
+    let rows = page.lines().filter(|line| line.starts_with('|'));
+    for cell in rows.flat_map(|row| row.split('|')) {
+        assert!(cell.split_whitespace().count() <= 20, "{cell}");
     }
 }
 
@@ -222,19 +206,31 @@ fn older_links_lead_to_the_right_row() {
 #[test]
 fn alerts_can_be_linked_if_metrics_are_collected() {
     let places = |cluster: &Cluster| {
-        let pages = pages_of(cluster);
-        let pages = ["test/README.md", "test/book/hosts/README.md"].map(|page| &pages[page]);
-        pages.map(|page| page.matches("<a id=\"patroninoleader\"></a>").count())
+        let front = &pages_of(cluster)["test/book/hosts/README.md"];
+        front.matches("<a id=\"patroninoleader\"></a>").count()
     };
     let mut watched = cluster();
     let etcd = watched.add(Etcd::new("etcd").on(NODES));
     watched.add(Patroni::new("pg").on(NODES).etcd(&etcd));
-    assert_eq!(places(&watched), [0, 0], "nothing collects metrics");
+    assert_eq!(places(&watched), 0, "nothing collects metrics");
     watched.add(Prometheus::new("prometheus").on(NODES));
-    assert_eq!(places(&watched), [1, 1]);
+    assert_eq!(places(&watched), 1);
     let front = &pages_of(&watched)["test/book/hosts/README.md"];
-    let leads = "</a>[PatroniNoLeader](components/pg.md#primary-fails)";
+    let leads = "</a>`PatroniNoLeader` (pg): [The primary fails](components/pg.md#primary-fails)";
     assert!(front.contains(leads), "{front}");
+}
+
+#[test]
+fn stores_come_first() {
+    let mut cluster = cluster();
+    let etcd = cluster.add(Etcd::new("etcd").on(NODES));
+    let pg = cluster.add(Patroni::new("pg").on(NODES).etcd(&etcd));
+    cluster.add(HaProxy::new("balancer").on(NODES).postgres(&pg));
+    let pages = pages_of(&cluster);
+    for page in ["test/README.md", "test/book/hosts/README.md"] {
+        let at = |name| pages[page].find(&format!("components/{name}.md")).unwrap();
+        assert!(at("pg") < at("balancer"), "{page}");
+    }
 }
 
 #[test]
@@ -371,7 +367,7 @@ fn the_front_page_leads_to_recovery_if_there_are_backups() {
     let has = |cluster: &Cluster| {
         let pages = pages_of(cluster);
         let pages = ["test/README.md", "test/book/hosts/README.md"].map(|page| &pages[page]);
-        pages.map(|page| page.contains("<a id=\"recovery\"></a>"))
+        pages.map(|page| page.contains("Restore from backup"))
     };
     assert_eq!(has(&everything()), [true, true]);
     assert_eq!(has(&cluster()), [false, false]);

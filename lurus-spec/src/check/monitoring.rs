@@ -258,6 +258,7 @@ fn readable(view: &View<'_>, report: &mut Report) {
 }
 
 fn exported(view: &View<'_>, report: &mut Report) {
+    written::renamed_alerts(view, &EXPORTED, report);
     // What a target lacks may exist on another one: then the rule is left out there. What exists nowhere is reported once, for
     // the whole cluster.
     if !view.site.monitored || view.site.platform.is_some() {

@@ -2,7 +2,7 @@
 //!
 //! In: the parsed files of every collector. Out: findings at the line of the file.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::check::shared;
 use crate::check::version::release;
@@ -10,6 +10,7 @@ use crate::component::observe::{
     Located, Severity, WrittenGroup, WrittenKind, WrittenRule, WrittenRules,
 };
 use crate::component::{Check, Rule, View, did_you_mean, name_of};
+use crate::migrations::alerts::renamed;
 use crate::report::{Diagnostic, Origin, Report};
 
 pub(super) const FORM: Rule = Rule {
@@ -104,6 +105,34 @@ fn unheard(group: &WrittenGroup, rule: &WrittenRule) -> Option<Diagnostic> {
     };
     let title = format!("{} has {wrong}, so no receiver gets it", rule.what());
     Some(TOLD.error(title).primary(origin.clone(), "").help(help))
+}
+
+/// Reports rules that select a built-in alert by a name that it no longer has, as in `ALERTS{alertname="…"}`.
+pub(super) fn renamed_alerts(view: &View<'_>, exported: &Rule, report: &mut Report) {
+    let declarations = || view.declared.iter().map(|(_, declaration)| declaration);
+    let written = || {
+        let files = declarations().flat_map(|declaration| &declaration.written_rules);
+        files.flat_map(WrittenRules::rules).map(|(_, rule)| rule)
+    };
+    let groups = declarations().flat_map(|declaration| &declaration.rule_groups);
+    let alerts = groups.flat_map(|group| &group.alerts);
+    let mut existing = BTreeSet::from_iter(alerts.map(|alert| &*alert.name));
+    existing.extend(written().map(|rule| rule.name.value.as_str()));
+    for rule in written().filter(|rule| rule.expression.text.contains("alertname")) {
+        let words = rule.expression.text.split(|c: char| !c.is_alphanumeric());
+        for old in BTreeSet::from_iter(words).difference(&existing) {
+            let Some(new) = renamed(old) else { continue };
+            report.push(
+                exported
+                    .error(format!(
+                        "{} reads the alert `{old}`, which was renamed",
+                        rule.what()
+                    ))
+                    .primary(rule.expression.origin.clone(), "")
+                    .help(format!("write `{new}`")),
+            );
+        }
+    }
 }
 
 /// The parts that identify a rule: its kind, its name, and the labels that it adds.

@@ -9,7 +9,7 @@ use super::{
     Admission, DENIED, Fact, Guarantees, HOST, Kind, MAINTENANCE, NOBODY, OUTAGE, PASSWORD, Verb,
     grants, warning,
 };
-use crate::migrations::guarantees::Unversioned;
+use crate::migrations::guarantees::{Unversioned, with_renamed_alert};
 
 /// A fact that appeared, disappeared or changed.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -177,9 +177,13 @@ pub(super) fn changes<'g>(before: &'g Guarantees, after: &'g Guarantees) -> Vec<
         differing.entry(added.key()).or_default().1.push(added);
     }
     let unversioned = Unversioned::of(before, after);
+    let renamed = before.facts.iter();
+    let renamed = renamed.filter_map(|old| Some((old, with_renamed_alert(old)?)));
+    let renamed: BTreeMap<&Fact, Fact> = renamed.collect();
     let (earlier, later) = (Side::of(before), Side::of(after));
-    let is_missed = |old| {
+    let is_missed = |old: &'g Fact| {
         later.misses(old)
+            && renamed.get(old).is_none_or(|new| later.misses(new))
             && match unversioned {
                 Some(file) => !file.is_reworded(old),
                 None => later.lets_in(old, &earlier) != Some(false),

@@ -1,6 +1,7 @@
-//! What `guarantees.txt` of 0.6.0 says in other words, or not at all. The first review after an upgrade reports none of that as a weakening.
+//! What `guarantees.txt` of 0.6.0 and 0.7.0 says in other words, or not at all. The first review after an upgrade reports none of that as a weakening.
 
-use crate::guarantees::{Admission, Fact, Guarantees, MAINTENANCE, Verb, warning};
+use crate::guarantees::{Admission, Fact, Guarantees, Kind, MAINTENANCE, Verb, warning};
+use crate::migrations::alerts::renamed;
 
 /// The beginnings of exposures that it could have without stating them.
 const UNSTATED: [&str; 2] = [MAINTENANCE, "directive "];
@@ -50,4 +51,33 @@ fn may_have_held(new: &Fact, before: &Guarantees) -> bool {
     UNSTATED
         .iter()
         .any(|beginning| new.text().starts_with(beginning))
+}
+
+/// The fact about a built-in alert, with the alert's current name; `None` unless it was renamed.
+pub(crate) fn with_renamed_alert(old: &Fact) -> Option<Fact> {
+    if old.kind() != Kind::Alerting || !old.subject().ends_with("/alerts") {
+        return None;
+    }
+    let (name, rest) = old.text().split_once(' ')?;
+    let text = format!("{} {rest}", renamed(name)?);
+    Some(Fact::new(old.subject(), old.kind(), old.verb(), &text))
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::guarantees::Guarantees;
+
+    #[test]
+    fn renaming_an_alert_weakens_nothing_but_delaying_it_does() {
+        let file = |fact| Guarantees::parse(&format!("backups/alerts alerting: ensures {fact}\n"));
+        let before = file("ArchiveStands after <= 15m");
+        let weakens = |fact| {
+            file(fact)
+                .changes_since(&before)
+                .iter()
+                .any(|one| one.weakens)
+        };
+        assert!(!weakens("WalArchivingStalled after <= 15m"));
+        assert!(weakens("WalArchivingStalled after <= 1h"));
+    }
 }

@@ -19,6 +19,7 @@
 //! | COMPAT(0.5.0) | `hosts/rollout/files.sh.hbs` | containers that do not mount `lib/` |
 //! | COMPAT(0.7.0) | `postgres/common/archive/history.py` | placeholders in the place of timeline histories |
 
+pub mod alerts;
 pub(crate) mod guarantees;
 pub mod journal;
 pub(crate) mod settings;

@@ -79,6 +79,18 @@ pub fn runbook(english: &str, chinese: &str, data: &impl Serialize) -> Vec<Proce
     }
 }
 
+impl Procedure {
+    /// The anchor of the procedure with this identifier, on the page of its component.
+    pub(crate) fn anchor(id: &str) -> String {
+        let id = id.replace(|c: char| !c.is_alphanumeric() && c != '-', "");
+        // The whole kind has an anchor of this name.
+        match ProcedureKind::ALL.iter().any(|kind| kind.as_str() == id) {
+            true => format!("{id}-1"),
+            false => id,
+        }
+    }
+}
+
 /// What commands run of a runbook.
 #[track_caller]
 pub(super) fn automations(english: &str, data: &impl Serialize) -> Vec<Automation> {

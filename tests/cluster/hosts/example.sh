@@ -33,7 +33,7 @@ first_rollout() {
     says "nothing to do" lurus rollout minimal --plan
 }
 
-# As the tutorial asks. Without one, RestoreUnproven fires after an hour.
+# As the tutorial asks. Without one, RestoreTestOverdue fires after an hour.
 restore_tests() {
     eventually lurus status minimal --on hosts
     lurus backup minimal --test

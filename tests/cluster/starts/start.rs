@@ -34,7 +34,7 @@ const MACHINE_ALERTS: &[&str] = &[
     "HostClockSkew",
     "HostClockUnsynchronised",
     "HostCpuBusy",
-    "HostDiskFillsInADay",
+    "HostDiskFillingUp",
     "HostDiskFull",
     "HostDiskReadonly",
     "HostMemoryLow",

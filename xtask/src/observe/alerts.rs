@@ -1,5 +1,6 @@
 //! The critical alerts that fire before a change.
 
+use lurus_spec::migrations::alerts::renamed;
 use lurus_spec::targets::hosts::quoted;
 
 /// Their names, and the line that asks for them.
@@ -12,9 +13,12 @@ pub(crate) struct Alerts {
 impl Alerts {
     /// `firing` is what the first of these lines has printed.
     pub(crate) fn new(lines: &[&str], firing: &str) -> Self {
+        // COMPAT(0.7.0): the rollout reloads Prometheus, and the same problem then fires under its new name.
+        let known = firing.lines().map(str::to_owned);
+        let known = known.chain(firing.lines().filter_map(renamed));
         Self {
             line: format!("any_of {}", quoted(lines)),
-            known: firing.lines().map(str::to_owned).collect(),
+            known: known.collect(),
         }
     }
 
@@ -39,5 +43,20 @@ impl Alerts {
         let known = self.known.iter().map(String::as_str);
         let words = ["no_new_alerts", self.line.as_str()].into_iter();
         quoted(&words.chain(known).collect::<Vec<_>>())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Alerts;
+
+    #[test]
+    fn an_alert_that_fired_under_its_former_name_is_not_new() {
+        let firing = "ArchiveStands\nHostDown\nHAProxyNobodyServesQueueNats\n";
+        assert_eq!(
+            Alerts::new(&["ask"], firing).no_new_alerts(),
+            "no_new_alerts 'any_of ask' ArchiveStands HostDown HAProxyNobodyServesQueueNats \
+             WalArchivingStalled HAProxyBackendDownQueueNats"
+        );
     }
 }

@@ -43,6 +43,8 @@ pub(in crate::book) const CHINESE: Phrases = Phrases {
     status: "以下命令列出未运行的成员以及配置漂移（与描述不符之处），并给出修复命令：",
     which_is_lost: "首先查看哪些成员已停止。如果某一步要向一个成员查询其他成员的情况，请选择仍在运行的成员：",
     find: "然后在下面查找您看到的现象或告警名称。每个组件的页面都以检查开头。成员进程退出后会在数秒内重启，主机重启后也是如此；手动停止的成员会保持停止。",
+    alert: "告警",
+    alerts: "告警",
     own_alerts: "不在此列表中的告警来自您自己的规则，位于 `spec/` 中。",
     certificate_expired: |rotate| {
         format!(

@@ -54,6 +54,8 @@ pub(in crate::book) const ENGLISH: Phrases = Phrases {
      from the description), with the commands that fix them:",
     which_is_lost: "First see which members are down. Where a step asks a member about the others, ask one that runs:",
     find: "Then find your symptom or the name of the alert below. Each component's page begins with its health check. A member that crashes is restarted within seconds, and also after its host reboots; one that was stopped by hand stays stopped.",
+    alert: "Alert",
+    alerts: "Alerts",
     own_alerts: "Alerts that are not in this list come from your own rules, in `spec/`.",
     certificate_expired: |rotate| {
         format!(

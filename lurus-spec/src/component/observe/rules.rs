@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use crate::literal::{Duration, Name};
+use crate::plan::Procedure;
 
 /// Rules that are evaluated together.
 #[derive(Clone, Debug)]
@@ -77,16 +78,22 @@ pub struct Proof {
 
 impl RuleGroup {
     /// Names the procedure of the component that helps with an alert, by the alert's name and the
-    /// procedure's [identifier](crate::plan::Procedure::id). The runbook's front page links the
-    /// alert to it.
+    /// procedure's [identifier](crate::plan::Procedure::id). The alert links to it. An alert
+    /// without a procedure links to a section with its summary and action.
     #[must_use]
     pub fn procedures(mut self, helping: &[(&'static str, &'static str)]) -> Self {
         self.procedures.extend(helping.iter().copied());
         self
     }
 
+    /// The anchor of an alert's section, on the page of its component.
+    pub(crate) fn section_of(&self, alert: &str) -> String {
+        let id = self.procedure_of(alert);
+        Procedure::anchor(&id.map_or_else(|| alert.to_lowercase(), str::to_owned))
+    }
+
     /// The procedure of an alert. For names that are made at compile time, a key may begin or end with `*`.
-    pub(crate) fn procedure_of(&self, alert: &str) -> Option<&'static str> {
+    fn procedure_of(&self, alert: &str) -> Option<&'static str> {
         let matches = |key: &str| match key.split_once('*') {
             Some((start, end)) => alert.starts_with(start) && alert.ends_with(end),
             None => key == alert,

@@ -12,7 +12,7 @@ const OF_HOST: [(&str, &str); 2] = [
 const ELSEWHERE: [(&str, &str); 11] = [
     (
         "HostDown",
-        "AlertmanagerClusterSplit|ConsulUnhealthy|NATSClusterSizeChanged|RedisClusterNodesMissing|RedisMasterWithoutReplica|RedisMastersTogether|\
+        "AlertmanagerClusterSplit|ConsulUnhealthy|NatsRoutesMissing|RedisClusterNodesMissing|RedisMasterWithoutReplica|RedisMastersColocated|\
          RedisReplicaLinkDown|EtcdQuorumAtRisk|NatsSlowConsumers|PrometheusNotificationsDropped",
     ),
     (
@@ -22,15 +22,15 @@ const ELSEWHERE: [(&str, &str); 11] = [
     ("RedisNoMaster", "RedisWritesFail|RedisReplicaLinkDown"),
     ("PostgresNoPrimary", "PostgresWritesFail"),
     ("RedisClusterDown|RedisClusterSlotsLost", "RedisWritesFail"),
-    ("JetStreamNoMetaLeader", "JetStreamRequestsFail"),
+    ("NatsJetStreamNoMetaLeader", "NatsJetStreamRequestsFail"),
     (
         "ClickHouseDown|ClickHouseInsertsRejected",
         "ClickHouseInsertsFail",
     ),
     ("PrometheusDown", "FederationSourceDown"),
     ("EtcdMemberDown", "EtcdQuorumAtRisk"),
-    ("NatsServerGone|NatsUnhealthy", "NATSClusterSizeChanged"),
-    ("ServiceUnavailable|VipNoHolder", "EdgeRequestsFail"),
+    ("NatsServerDown|NatsUnhealthy", "NatsRoutesMissing"),
+    ("ServiceUnavailable|VipUnassigned", "EdgeRequestsFail"),
 ];
 
 pub(super) fn rules() -> Node {

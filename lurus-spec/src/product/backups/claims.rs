@@ -92,11 +92,11 @@ pub(super) fn alerts(
             )
             .silent(&[(&series, &format!("{limit}x60"))])
     };
-    let slow = alert("RestoreTooSlow", "backup_restore_duration_seconds", Duration::as_secs).says(
+    let slow = alert("RestoreTestMissedRto", "backup_restore_duration_seconds", Duration::as_secs).says(
         "the last restore test of {{ $labels.store }} took longer than the claimed RTO",
         "A real restore would take at least as long. Follow \"A restore test failed or missed the RPO\" in the runbook.",
     );
-    let large = alert("DataOutgrewRto", "backup_data_bytes", |within| Promise::data_for(within).bytes()).says(
+    let large = alert("DataTooLargeForRto", "backup_data_bytes", |within| Promise::data_for(within).bytes()).says(
         "{{ $labels.store }} has more data than can be restored within the claimed RTO",
         "Write the real size into `.data(…)` of the backups. `cargo xtask check` then says which RTO holds, and whether the disks suffice.",
     );

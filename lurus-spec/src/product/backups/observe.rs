@@ -26,19 +26,21 @@ pub(super) fn declare(
     let (sending, copied): (Vec<&Name>, Vec<&Name>) = stores.iter().partition(sends);
     let mut rules = repository(RuleGroup::of(name).procedures(&[
         ("BackupsDown", "repository-lost"),
-        ("BackupsRefused", "not-made"),
+        ("BackupRepositoryUnusable", "not-made"),
         ("BackupLate", "not-made"),
         ("BackupFailed", "not-made"),
         ("BackupCorrupt", "corrupt"),
-        ("RestoreUnproven", "not-proven"),
-        ("RestoreFailed", "not-proven"),
-        ("RestoreLosesCopies", "not-proven"),
-        ("RestoreLosesLog", "not-proven"),
-        ("RestoreTooSlow", "not-proven"),
-        ("DataOutgrewRto", "not-proven"),
-        ("ArchiveStands", "cannot-send"),
-        ("ArchiveHole", "not-made"),
-        ("BackupsCannotArchive", "cannot-send"),
+        ("RestoreTestOverdue", "not-proven"),
+        ("RestoreTestFailed", "not-proven"),
+        ("RestoreTestMissedRpo", "not-proven"),
+        ("RestoreTestMissedWalRpo", "not-proven"),
+        ("RestoreTestMissedRto", "not-proven"),
+        ("DataTooLargeForRto", "not-proven"),
+        ("WalArchivingStalled", "cannot-send"),
+        ("WalArchiveGap", "not-made"),
+        ("*WalArchivingFailing", "cannot-send"),
+        ("*MetricsAbsent", "no-metrics"),
+        ("BackupsDiskFull", "disk-full"),
     ]));
     if let Some(store) = stores.first() {
         rules = runs(rules, backups, store);
@@ -49,10 +51,10 @@ pub(super) fn declare(
     let longest = backups.runs(backups.schedule_or_default().value);
     let pause = longest.schedule.longest_pause().as_secs();
     let between = Duration::secs(pause.saturating_add(longest.longest.as_secs()));
-    rules = lost(rules, "RestoreLosesCopies", &copied, between);
+    rules = lost(rules, "RestoreTestMissedRpo", &copied, between);
     if !sending.is_empty() {
         let longest = backups.archives_or_default().value;
-        rules = lost(rules, "RestoreLosesLog", &sending, longest);
+        rules = lost(rules, "RestoreTestMissedWalRpo", &sending, longest);
         rules = log(rules, &sending, longest);
     }
     rules = claims::alerts(rules, name, site, stores);
@@ -91,7 +93,7 @@ fn repository(rules: RuleGroup) -> RuleGroup {
         ))
         .alert(
             Alert::new(
-                format!("{name}Untold"),
+                format!("{name}MetricsAbsent"),
                 Severity::Warning,
                 Duration::minutes(15),
                 "absent(backup_last_proven_restore_timestamp_seconds{$job}) unless on (job) up{$job} == 0",
@@ -110,7 +112,7 @@ fn repository(rules: RuleGroup) -> RuleGroup {
         )
         .alert(
             Alert::new(
-                "BackupsRefused",
+                "BackupRepositoryUnusable",
                 Severity::Critical,
                 Duration::minutes(5),
                 "backup_repository_ok{$job} == 0",
@@ -199,7 +201,7 @@ fn runs(rules: RuleGroup, backups: &Backups, store: &Name) -> RuleGroup {
         )
         .alert(
             Alert::new(
-                "RestoreUnproven",
+                "RestoreTestOverdue",
                 Severity::Warning,
                 Duration::minutes(60),
                 late("backup_last_proven_restore_timestamp_seconds", tries.late),
@@ -216,7 +218,7 @@ fn runs(rules: RuleGroup, backups: &Backups, store: &Name) -> RuleGroup {
         )
         .alert(
             Alert::new(
-                "RestoreFailed",
+                "RestoreTestFailed",
                 Severity::Warning,
                 Duration::minutes(1),
                 "backup_last_failed_restore_timestamp_seconds{$job} > backup_last_proven_restore_timestamp_seconds{$job}",
@@ -292,11 +294,11 @@ fn log(rules: RuleGroup, stores: &[&Name], longest: Duration) -> RuleGroup {
         ("instance", "a"),
         ("store", store.as_str()),
     ];
-    let cannot = format!("{}CannotArchive", unique(&rules.name));
+    let cannot = format!("{}WalArchivingFailing", unique(&rules.name));
     rules
         .alert(
             Alert::new(
-                "ArchiveStands",
+                "WalArchivingStalled",
                 Severity::Critical,
                 Duration::minutes(15),
                 format!(
@@ -316,7 +318,7 @@ fn log(rules: RuleGroup, stores: &[&Name], longest: Duration) -> RuleGroup {
         )
         .alert(
             Alert::new(
-                "ArchiveHole",
+                "WalArchiveGap",
                 Severity::Warning,
                 Duration::minutes(15),
                 format!("backup_archive_missing_segments{{$job,{}}} > 0", any(stores)),

@@ -29,7 +29,7 @@ pub(super) fn rules(name: &Name) -> RuleGroup {
     const TEN: &str = "caddy_http_response_duration_seconds_bucket{$job,instance=\"a\",code=\"200\",handler=\"subroute\",method=\"GET\",server=\"srv0\",le=\"10\"}";
     const ALL: &str = "caddy_http_response_duration_seconds_bucket{$job,instance=\"a\",code=\"200\",handler=\"subroute\",method=\"GET\",server=\"srv0\",le=\"+Inf\"}";
     let labels = [("job", "$name"), ("instance", "a")];
-    RuleGroup::of(name).procedures(&[("CaddyDown", "instance-fails"), ("CaddyUpstreamUnhealthy", "bad-gateway"), ("CaddyErrors5xx", "bad-gateway")])
+    RuleGroup::of(name).procedures(&[("CaddyLatencyHigh", "slow"), ("CaddyDown", "instance-fails"), ("CaddyUpstreamUnhealthy", "bad-gateway"), ("CaddyErrors5xx", "bad-gateway")])
         .record(
             "job:caddy_http_requests:rate5m",
             "sum by (job) (rate(caddy_http_requests_total{$job}[5m]))",

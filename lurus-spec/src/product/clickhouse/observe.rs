@@ -20,7 +20,7 @@ pub(super) fn rules(name: &Name) -> RuleGroup {
     let rejected = "ClickHouseProfileEvents_RejectedInserts{$job,instance=\"a\"}";
     let failed = "ClickHouseProfileEvents_FailedQuery{$job,instance=\"a\"}";
     let asked = "ClickHouseProfileEvents_Query{$job,instance=\"a\"}";
-    RuleGroup::of(name).procedures(&[("ClickHouseInsertsRejected", "too-many-parts"), ("ClickHouseDown", "server-lost")])
+    RuleGroup::of(name).procedures(&[("ClickHouseInsertsRejected", "too-many-parts"), ("ClickHouseInsertsDelayed", "too-many-parts"), ("ClickHouseQueriesFailing", "queries-fail"), ("ClickHouseDown", "server-lost")])
         .record(
             "job:clickhouse_inserted_rows:rate5m",
             "sum by (job) (rate(ClickHouseProfileEvents_InsertedRows{$job}[5m]))",

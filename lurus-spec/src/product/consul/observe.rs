@@ -35,7 +35,7 @@ pub(super) fn of_servers(job: &Name) -> RuleGroup {
     let healthy = "consul_autopilot_healthy{$job,instance=\"a\"}";
     let candidate = "consul_raft_state_candidate{$job,instance=\"a\"}";
     let last_contact = "consul_raft_leader_lastContact{$job,instance=\"a\",quantile=\"0.9\"}";
-    RuleGroup::of(job).procedures(&[("ConsulServerDown", "server-lost"), ("ConsulUnhealthy", "server-lost")])
+    RuleGroup::of(job).procedures(&[("ConsulLeaderChanges", "slow"), ("ConsulLeaderContactSlow", "slow"), ("ConsulServerDown", "server-lost"), ("ConsulUnhealthy", "server-lost")])
         .record(
             "job:consul_rpc_request:rate5m",
             "sum by (job) (rate(consul_rpc_request{$job}[5m]))",
@@ -63,7 +63,7 @@ pub(super) fn of_servers(job: &Name) -> RuleGroup {
         )
         .alert(
             Alert::new(
-                "ConsulElections",
+                "ConsulLeaderChanges",
                 Severity::Warning,
                 Duration::minutes(0),
                 "increase(consul_raft_state_candidate{$job}[10m]) > 2",
@@ -95,7 +95,7 @@ pub(super) fn of_servers(job: &Name) -> RuleGroup {
 }
 
 pub(super) fn of_agents(job: &Name) -> RuleGroup {
-    RuleGroup::of(job).alert(down(
+    RuleGroup::of(job).procedures(&[("ConsulAgentDown", "agent-down")]).alert(down(
         "ConsulAgentDown",
         Severity::Warning,
         "Instances on its host are missing from the catalogue while it is down. Check its log and its host.",

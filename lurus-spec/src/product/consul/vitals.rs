@@ -22,6 +22,6 @@ pub(super) fn with_alert(group: RuleGroup, site: &Site<'_>) -> RuleGroup {
     }
     let action = "The servers have probably lost their quorum, so the catalogue is out of date. `cargo xtask status` prints the error.";
     group
-        .procedures(&[("ConsulReadsFail", "majority-fails")])
+        .procedures(&[("ConsulReadsFail", "reads-fail")])
         .alert(probes::failing("ConsulReadsFail", action))
 }

@@ -35,7 +35,12 @@ pub(super) fn rules(name: &Name, members: usize) -> RuleGroup {
     let one = |metric: &str| format!("{metric}{{$job,instance=\"a\"}}");
     let size = one("etcd_mvcc_db_total_size_in_bytes");
     let quota = one("etcd_server_quota_backend_bytes");
-    let group = RuleGroup::of(name).procedures(&[("EtcdMemberDown", "member-fails"), ("EtcdQuorumAtRisk", "member-fails"), ("EtcdMemberListDiffers", "remove-members"), ("EtcdQuorumLost", "majority-fails"), ("EtcdNoLeader", "majority-fails"), ("EtcdDatabaseNearQuota", "quota")])
+    let no_quorum = if members > 1 {
+        "majority-fails"
+    } else {
+        "member-fails"
+    };
+    let group = RuleGroup::of(name).procedures(&[("EtcdLeaderChanges", "slow"), ("EtcdWalFsyncSlow", "slow"), ("EtcdProposalsFailing", "slow"), ("EtcdMemberDown", "member-fails"), ("EtcdQuorumAtRisk", "member-fails"), ("EtcdUnexpectedMembers", "unexpected-members"), ("EtcdQuorumLost", no_quorum), ("EtcdNoLeader", no_quorum), ("EtcdDatabaseNearQuota", "quota")])
         .record(
             "job:etcd_disk_wal_fsync_duration_seconds:p99_5m",
             "histogram_quantile(0.99, sum by (job, le) (rate(etcd_disk_wal_fsync_duration_seconds_bucket{$job}[5m])))",
@@ -166,7 +171,7 @@ pub(super) fn rules(name: &Name, members: usize) -> RuleGroup {
         .concat()
     };
     let group = group.alert(
-        Alert::new("EtcdMemberListDiffers", Severity::Critical, Duration::minutes(10), listed)
+        Alert::new("EtcdUnexpectedMembers", Severity::Critical, Duration::minutes(10), listed)
             .says(
                 "etcd lists more members than are described",
                 "They count towards the quorum, so the cluster may not survive the loss of a host. `cargo xtask status` names them, \

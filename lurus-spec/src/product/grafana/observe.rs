@@ -13,7 +13,7 @@ pub(super) fn rules(name: &Name) -> RuleGroup {
     let up = "up{$job,instance=\"a\"}";
     // Only this handler counts queries of dashboards. `grafana_proxy_response_status_total` counts a different one.
     let failing = "grafana_http_request_duration_seconds_count{$job,instance=\"a\",handler=\"/api/ds/query\",method=\"POST\",status_code=\"400\"}";
-    RuleGroup::of(name).procedures(&[("GrafanaDown", "instance-lost")])
+    RuleGroup::of(name).procedures(&[("GrafanaQueriesFail", "queries-fail"), ("GrafanaDown", "instance-lost")])
         .record(
             "job:grafana_api_responses:rate5m",
             "sum by (job, code) (rate(grafana_api_response_status_total{$job}[5m]))",

@@ -32,7 +32,7 @@ pub(super) fn rules(haproxy: &HaProxy, site: &Site<'_>) -> RuleGroup {
             "cannot reach its backends. Check its logs. It starts even without a healthy backend"
         }
     };
-    let group = RuleGroup::of(&haproxy.meta.name.value).procedures(&[("HAProxyDown", "instance-fails"), ("HAProxyNoPrimary", "writes-refused"), ("HAProxyTwoPrimaries", "writes-refused"), ("HAProxyBackendSaturated", "connection-limit")])
+    let group = RuleGroup::of(&haproxy.meta.name.value).procedures(&[("HAProxyNoReplica", "no-replica"), ("HAProxyQueueing", "overloaded"), ("HAProxyConnectionLimit", "overloaded"), ("HAProxyConnectErrors", "connect-errors"), ("HAProxyDown", "instance-fails"), ("HAProxyNoPrimary", "writes-refused"), ("HAProxyTwoPrimaries", "writes-refused"), ("HAProxyBackendSaturated", "connection-limit")])
         .record(
             "job:haproxy_backend_current_sessions:sum",
             "sum by (job, proxy) (haproxy_backend_current_sessions{$job})",
@@ -72,9 +72,9 @@ fn of_members(group: RuleGroup, (proxy, component): (String, &Name)) -> RuleGrou
         ("proxy", &proxy),
         ("state", "UP"),
     ];
-    group.procedures(&[("HAProxyNobodyServes*", "no-backend")]).alert(
+    group.procedures(&[("HAProxyBackendDown*", "no-backend")]).alert(
         Alert::new(
-            format!("HAProxyNobodyServes{}", capitals(&proxy)),
+            format!("HAProxyBackendDown{}", capitals(&proxy)),
             Severity::Critical,
             Duration::minutes(1),
             format!("{} == 0", series("")),

@@ -41,7 +41,7 @@ pub(super) fn rules(name: &Name, servers: usize) -> RuleGroup {
     let disabled = "jetstream_server_jetstream_disabled{$job,instance=\"a\",cluster=\"c\"}";
     let pending = "jetstream_consumer_num_pending{$job,instance=\"a\",stream_name=\"S\",consumer_name=\"c\",is_consumer_leader=\"true\"}";
     let with_id = [ONE, &[("server_id", "s")]].concat();
-    let group = RuleGroup::of(name).procedures(&[("JetStreamDisabled", "disabled"), ("NatsServerGone", "server-fails"), ("NatsUnhealthy", "server-fails"), ("JetStreamNoMetaLeader", "majority-lost"), ("NATSClusterSizeChanged", "server-fails")])
+    let group = RuleGroup::of(name).procedures(&[("NatsJetStreamDisabled", "disabled"), ("NatsExporterDown", "exporter-down"), ("NatsSlowConsumers", "slow-consumers"), ("NatsConsumerBacklog", "slow-consumers"), ("NatsJetStreamStorageFull", "storage-full"), ("NatsServerDown", "server-fails"), ("NatsUnhealthy", "server-fails"), ("NatsJetStreamNoMetaLeader", "majority-lost"), ("NatsRoutesMissing", "server-fails")])
         .record(
             "job:gnatsd_varz_in_msgs:rate5m",
             "sum by (job) (rate(gnatsd_varz_in_msgs{$job}[5m]))",
@@ -59,7 +59,7 @@ pub(super) fn rules(name: &Name, servers: usize) -> RuleGroup {
         .alert(
             // The exporter repeats the last values of a server that is down. Only the health metric disappears.
             Alert::new(
-                "NatsServerGone",
+                "NatsServerDown",
                 Severity::Critical,
                 Duration::minutes(2),
                 "up{$job} == 1 unless on (job, instance) gnatsd_healthz_status{$job}",
@@ -104,7 +104,7 @@ pub(super) fn rules(name: &Name, servers: usize) -> RuleGroup {
         )
         .alert(
             Alert::new(
-                "JetStreamDisabled",
+                "NatsJetStreamDisabled",
                 Severity::Critical,
                 Duration::minutes(1),
                 "max by (job, instance) (jetstream_server_jetstream_disabled{$job}) == 1",
@@ -119,7 +119,7 @@ pub(super) fn rules(name: &Name, servers: usize) -> RuleGroup {
         )
         .alert(
             Alert::new(
-                "JetStreamStorageFull",
+                "NatsJetStreamStorageFull",
                 Severity::Warning,
                 Duration::minutes(5),
                 "gnatsd_varz_jetstream_stats_storage{$job} / (gnatsd_varz_jetstream_config_max_storage{$job} > 0) > 0.85",
@@ -133,7 +133,7 @@ pub(super) fn rules(name: &Name, servers: usize) -> RuleGroup {
         )
         .alert(
             Alert::new(
-                "JetStreamConsumerBacklog",
+                "NatsConsumerBacklog",
                 Severity::Warning,
                 Duration::minutes(10),
                 "max by (job, stream_name, consumer_name) (jetstream_consumer_num_pending{$job,is_consumer_leader=\"true\"}) > 10000",
@@ -154,7 +154,7 @@ pub(super) fn rules(name: &Name, servers: usize) -> RuleGroup {
     let group = group
         .alert(
             Alert::new(
-                "JetStreamNoMetaLeader",
+                "NatsJetStreamNoMetaLeader",
                 Severity::Critical,
                 Duration::minutes(2),
                 "count by (job, cluster) (jetstream_server_total_streams{$job}) unless on (job, cluster) \
@@ -172,7 +172,7 @@ pub(super) fn rules(name: &Name, servers: usize) -> RuleGroup {
             .silent(&[("jetstream_server_total_streams{$job,instance=\"a\",cluster=\"c\",is_meta_leader=\"true\"}", "3x60")]),
         );
     group.alert(
-        Alert::new("NATSClusterSizeChanged", Severity::Critical, Duration::minutes(2), remotes)
+        Alert::new("NatsRoutesMissing", Severity::Critical, Duration::minutes(2), remotes)
             .says(
                 "NATS {{ $labels.instance }} is not connected to all other servers",
                 "A server is down, or there is a network partition. Streams work while a majority is connected. Check which server is missing from the routes of the others.",
@@ -211,7 +211,7 @@ pub(super) fn with_limits(group: RuleGroup, nats: &Nats) -> RuleGroup {
     let [used, limit] =
         ["stream_total_bytes", "stream_limit_bytes"].map(|metric| series(metric, "KV_a"));
     let almost_full = Alert::new(
-        "JetStreamStreamAlmostFull",
+        "NatsStreamAlmostFull",
         Severity::Warning,
         Duration::minutes(1),
         fullness("=~"),
@@ -247,7 +247,7 @@ pub(super) fn with_limits(group: RuleGroup, nats: &Nats) -> RuleGroup {
         ]
     };
     let at_risk = Alert::new(
-        "JetStreamUnreadMessagesAtRisk",
+        "NatsUnreadMessagesAtRisk",
         Severity::Warning,
         Duration::minutes(1),
         at_risk,
@@ -264,8 +264,8 @@ pub(super) fn with_limits(group: RuleGroup, nats: &Nats) -> RuleGroup {
     .silent(&with_pending("1x60"));
     group
         .procedures(&[
-            ("JetStreamStreamAlmostFull", "stream-full"),
-            ("JetStreamUnreadMessagesAtRisk", "stream-full"),
+            ("NatsStreamAlmostFull", "stream-full"),
+            ("NatsUnreadMessagesAtRisk", "stream-full"),
         ])
         .alert(almost_full)
         .alert(at_risk)

@@ -32,6 +32,6 @@ pub(super) fn with_alert(group: RuleGroup, site: &Site<'_>) -> RuleGroup {
     }
     let action = "Applications cannot log in, or a stream is missing or has no leader. `cargo xtask status` prints the error.";
     group
-        .procedures(&[("JetStreamRequestsFail", "requests-fail")])
-        .alert(probes::failing("JetStreamRequestsFail", action))
+        .procedures(&[("NatsJetStreamRequestsFail", "requests-fail")])
+        .alert(probes::failing("NatsJetStreamRequestsFail", action))
 }

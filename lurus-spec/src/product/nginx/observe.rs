@@ -22,7 +22,10 @@ pub(super) fn rules(job: &Name, is_probed: bool) -> RuleGroup {
     const ACCEPTED: &str = "nginx_connections_accepted{$job,instance=\"x\"}";
     const HANDLED: &str = "nginx_connections_handled{$job,instance=\"x\"}";
     let labels = [("job", "$name"), ("instance", "x")];
-    let mut group = RuleGroup::of(job).procedures(&[("NginxDown", "instance-fails")]);
+    let mut group = RuleGroup::of(job).procedures(&[
+        ("NginxConnectionsDropped", "connections-dropped"),
+        ("NginxDown", "instance-fails"),
+    ]);
     if is_probed {
         let action = "Users get an error or no answer. `cargo xtask status` names the instances that are not ready.";
         let alert = crate::product::common::probes::failing("EdgeRequestsFail", action);

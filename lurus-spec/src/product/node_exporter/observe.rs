@@ -40,7 +40,7 @@ pub(super) fn rules(name: &Name, has_certificates: bool) -> RuleGroup {
         format!("node_textfile_mtime_seconds{{$job,instance=\"a\",host=\"h\",file=\"{file}\"}}");
     let expiry = Content::EXPIRY;
     let expires = format!("{expiry}{{$job,instance=\"a\",host=\"h\",certificate=\"web\"}}");
-    let group = RuleGroup::of(name).procedures(&[("HostDown", "host-down"), ("HostDiskFull", "disk-full"), ("HostDiskExhausted", "disk-full"), ("HostDiskFillsInADay", "disk-full"), ("HostDiskReadonly", "disk-readonly"), ("ServiceUnavailable", "not-ready"), ("ServiceInstanceNotReady", "not-ready"), ("HostDiffers", "differences"), ("HostNotCompared", "differences"), ("CertificateExpires", "certificate")])
+    let group = RuleGroup::of(name).procedures(&[("HostInodesLow", "inodes"), ("HostMemoryLow", "memory"), ("HostOomKill", "memory"), ("HostCpuBusy", "cpu"), ("HostClockUnsynchronised", "clock"), ("HostClockSkew", "clock"), ("HostConntrackNearLimit", "conntrack"), ("ServiceRestarting", "crash-loop"), ("HostDown", "host-down"), ("HostDiskFull", "disk-full"), ("HostDiskExhausted", "disk-full"), ("HostDiskFillingUp", "disk-full"), ("HostDiskReadonly", "disk-readonly"), ("ServiceUnavailable", "not-ready"), ("ServiceInstanceNotReady", "not-ready"), ("HostConfigDrift", "differences"), ("HostDriftCheckOverdue", "differences"), ("CertificateExpiringSoon", "certificate")])
         .record(
             "job:node_cpu_busy:ratio5m",
             "1 - avg by (job) (rate(node_cpu_seconds_total{$job,mode=\"idle\"}[5m]))",
@@ -96,7 +96,7 @@ pub(super) fn rules(name: &Name, has_certificates: bool) -> RuleGroup {
         )
         .alert(
             Alert::new(
-                "HostDiskFillsInADay",
+                "HostDiskFillingUp",
                 Severity::Warning,
                 Duration::minutes(60),
                 "predict_linear(node_filesystem_avail_bytes{$job}[6h], 86400) < 0 \
@@ -168,7 +168,7 @@ pub(super) fn rules(name: &Name, has_certificates: bool) -> RuleGroup {
         )
         .alert(
             Alert::new(
-                "HostKilledForMemory",
+                "HostOomKill",
                 Severity::Warning,
                 Duration::minutes(1),
                 "increase(node_vmstat_oom_kill{$job}[10m]) > 0",
@@ -211,7 +211,7 @@ pub(super) fn rules(name: &Name, has_certificates: bool) -> RuleGroup {
         )
         .alert(
             Alert::new(
-                "HostConnectionsTracked",
+                "HostConntrackNearLimit",
                 Severity::Warning,
                 Duration::minutes(5),
                 "node_nf_conntrack_entries{$job} / node_nf_conntrack_entries_limit{$job} > 0.8",
@@ -226,7 +226,7 @@ pub(super) fn rules(name: &Name, has_certificates: bool) -> RuleGroup {
         )
         .alert(
             Alert::new(
-                "HostDiffers",
+                "HostConfigDrift",
                 Severity::Info,
                 Duration::minutes(15),
                 format!("max by (job, host, what) ({series}{{$job}}) == 1"),
@@ -245,7 +245,7 @@ pub(super) fn rules(name: &Name, has_certificates: bool) -> RuleGroup {
         )
         .alert(
             Alert::new(
-                "HostNotCompared",
+                "HostDriftCheckOverdue",
                 Severity::Info,
                 Duration::minutes(15),
                 format!("time() - node_textfile_mtime_seconds{{$job,file=~\".+/{series}[.]prom\"}} > 3600"),
@@ -264,7 +264,7 @@ pub(super) fn rules(name: &Name, has_certificates: bool) -> RuleGroup {
         .alert(
             // Certificates that last 45 days are renewed 15 days before they expire, and reach the hosts within a day.
             Alert::new(
-                "CertificateExpires",
+                "CertificateExpiringSoon",
                 Severity::Warning,
                 Duration::minutes(60),
                 format!("min by (job, host, certificate) ({expiry}{{$job}}) - time() < 864000"),
@@ -288,10 +288,10 @@ pub(super) fn rules(name: &Name, has_certificates: bool) -> RuleGroup {
     let own =
         format!("{expiry}{{$job,instance=\"a\",host=\"h\",certificate=\"c\",of=\"authority\"}}");
     group
-        .procedures(&[("ClusterCertificateExpires", "certificate")])
+        .procedures(&[("ClusterCertificateExpiringSoon", "certificate")])
         .alert(
             Alert::new(
-                "ClusterCertificateExpires",
+                "ClusterCertificateExpiringSoon",
                 Severity::Warning,
                 Duration::minutes(60),
                 format!("min by (job, of) ({expiry}{{$job,of!=\"\"}}) - time() < 2592000"),

@@ -49,5 +49,6 @@ pub(super) fn rules(service: &Name, lowering: &Lowering<'_>) -> Option<RuleGroup
         "an instance of {{ $labels.service }} is not ready",
         "The other instances get its requests. `cargo xtask status` says which one it is, and why.",
     );
-    Some(RuleGroup::of(service).alert(unavailable).alert(degraded))
+    let group = RuleGroup::of(service).procedures(&[("Service*", "instance-lost")]);
+    Some(group.alert(unavailable).alert(degraded))
 }

@@ -22,7 +22,7 @@ mod tests;
 
 use std::any::Any;
 
-use crate::component::observe::{Observed, Observer, WrittenRules};
+use crate::component::observe::{Observed, Observer, RuleGroup, WrittenRules};
 use crate::component::{
     Cluster, Component, Data, Declaration, Endpoint, EndpointRef, Group, Lowering, Need, Reach,
     Site, Survival, place,
@@ -90,11 +90,11 @@ pub struct Prometheus {
         call = ".rule_files(inventory::alert_rules())"
     )]
     rule_files: Vec<Setting<RuleFile>>,
-    /// URL of the runbook. Each alert links to an anchor with its name, such as
-    /// `https://wiki.example.com/runbook#redisdown`. The generated runbook's front page,
-    /// `book/hosts/README.md`, has these anchors.
+    /// URL of the runbook, for the link in each alert. If it is that of the generated front page, and so ends in
+    /// `/book/hosts/README.md`, each alert links straight to its procedure. Any other page needs an anchor with the name of each
+    /// alert, such as `https://wiki.example.com/runbook#redisdown`; a copy of the front page has these anchors.
     #[option(
-        default = "critical alerts carry the path of that page in the cluster's generated folder",
+        default = "alerts carry the path of their procedure in the cluster's generated folder",
         cost = "reload"
     )]
     runbooks: Option<Setting<Url>>,
@@ -204,17 +204,14 @@ pub(in crate::product) fn federations_of(
         .collect()
 }
 
-/// The alert that a component evaluates itself if it is a federation, with its procedure. No declaration has it, because the
-/// sources evaluate all declared ones.
-pub(crate) fn federation_alert(
-    cluster: &Cluster,
-    component: &Name,
-) -> Option<(&'static str, &'static str)> {
+/// The rules that a component evaluates itself if it is a federation. No declaration has them, because the sources evaluate all
+/// declared ones.
+pub(crate) fn federation_rules(cluster: &Cluster, component: &Name) -> Option<RuleGroup> {
     described(cluster)
         .any(|prometheus| {
             prometheus.meta.name.value == *component && prometheus.federating.is_some()
         })
-        .then_some((observe::SOURCE_DOWN, "source-down"))
+        .then(|| observe::federation(component))
 }
 
 impl Component for Prometheus {

@@ -24,6 +24,8 @@ pub(super) fn rules(name: &Name, collects: bool, sends: bool) -> RuleGroup {
         ("PrometheusRuleFailures", "no-alerts"),
         ("PrometheusNoAlertmanager", "no-alerts"),
         ("PrometheusConfigReloadFailed", "rejected"),
+        ("PrometheusCompactionsFailing", "compactions"),
+        ("PrometheusNotificationsDropped", "notifications-dropped"),
         ("PrometheusDown", "server-fails"),
     ]);
     if collects {
@@ -153,20 +155,22 @@ fn delivery(group: RuleGroup) -> RuleGroup {
         )
 }
 
-pub(super) const SOURCE_DOWN: &str = "FederationSourceDown";
+const SOURCE_DOWN: &str = "FederationSourceDown";
 
 /// The rules of a server that takes the aggregates of others, about those servers.
 pub(super) fn federation(name: &Name) -> RuleGroup {
     RuleGroup {
         name: name.clone(),
-        ..RuleGroup::of(&crate::plan::checked(jobs::FEDERATION)).alert(Alert::down(
-            SOURCE_DOWN,
-            Severity::Critical,
-            "federation from {{ $labels.instance }} is failing",
-            "The Prometheus server {{ $labels.instance }}{{ with $labels.host }} on {{ . }}{{ \
+        ..RuleGroup::of(&crate::plan::checked(jobs::FEDERATION))
+            .procedures(&[(SOURCE_DOWN, "source-down")])
+            .alert(Alert::down(
+                SOURCE_DOWN,
+                Severity::Critical,
+                "federation from {{ $labels.instance }} is failing",
+                "The Prometheus server {{ $labels.instance }}{{ with $labels.host }} on {{ . }}{{ \
                  end }} is not responding. If no other server of that Prometheus is left, no \
                  other alerts are sent.",
-        ))
+            ))
     }
 }
 

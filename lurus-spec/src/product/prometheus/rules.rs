@@ -8,7 +8,8 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use crate::component::Lowering;
-use crate::component::observe::{Alert, Proof, RuleGroup, Severity};
+use crate::component::observe::{Alert, Proof, RuleGroup};
+use crate::literal::Name;
 use crate::plan::Body;
 use crate::product::prometheus::{Prometheus, instances, observe, producers};
 use crate::yaml::{Node, map, seq};
@@ -16,31 +17,55 @@ use crate::yaml::{Node, map, seq};
 /// The file of tests, which no server reads. No component can have this name.
 pub(super) const TESTS: &str = "promtool.tests.yml";
 
-/// Groups of rules by the file that holds them.
-type Declared<'a> = BTreeMap<String, Cow<'a, [RuleGroup]>>;
+/// Groups of rules by the file that holds them, with the component that they are about.
+type Declared<'a> = BTreeMap<String, (Name, Cow<'a, [RuleGroup]>)>;
 
-/// The page to which alerts link, from this severity on.
-struct Runbook {
-    page: String,
-    from: Severity,
+/// Where the alerts of a component link to.
+enum Runbook {
+    /// The component's page in the generated runbook.
+    Generated(String),
+    /// A page of the team, which has an anchor for each alert.
+    External(String),
+}
+
+impl Runbook {
+    fn of(prometheus: &Prometheus, target: &str, component: &Name) -> Self {
+        let page = format!("components/{component}");
+        let Some(url) = prometheus
+            .runbooks
+            .as_ref()
+            .map(|url| url.value.to_string())
+        else {
+            return Self::Generated(format!("book/{target}/{page}.md"));
+        };
+        let published = url.rsplit_once("/README.").filter(|(folder, _)| {
+            let parent = folder.rsplit_once('/');
+            parent.is_some_and(|(parent, _)| parent.ends_with("/book"))
+        });
+        match published {
+            Some((folder, extension)) => Self::Generated(format!("{folder}/{page}.{extension}")),
+            None => Self::External(url),
+        }
+    }
+
+    fn url(&self, group: &RuleGroup, alert: &Alert) -> String {
+        match self {
+            Self::Generated(page) => format!("{page}#{}", group.section_of(&alert.name)),
+            Self::External(page) => format!("{page}#{}", alert.name.to_lowercase()),
+        }
+    }
 }
 
 /// All rule files, and the file of tests.
 pub(super) fn files(prometheus: &Prometheus, lowering: &Lowering<'_>) -> BTreeMap<String, Body> {
-    let runbooks = &match &prometheus.runbooks {
-        Some(url) => Runbook {
-            page: url.value.to_string(),
-            from: Severity::Info,
-        },
-        None => Runbook {
-            page: format!("book/{}/README.md", lowering.target()),
-            from: Severity::Critical,
-        },
-    };
     let declared = declared(prometheus, lowering);
-    let of_components = declared
+    let linked = Vec::from_iter(declared.iter().map(|(name, (component, groups))| {
+        let runbook = Runbook::of(prometheus, lowering.target(), component);
+        (name, &**groups, runbook)
+    }));
+    let of_components = linked
         .iter()
-        .map(|(name, groups)| (name.clone(), Body::yaml(file(groups, runbooks))));
+        .map(|(name, groups, runbook)| ((*name).clone(), Body::yaml(file(groups, runbook))));
     let silent = lowering.silent_rules();
     let own = lowering.declaration(&prometheus.meta.name.value);
     let read = own.iter().flat_map(|own| &own.written_rules);
@@ -51,8 +76,8 @@ pub(super) fn files(prometheus: &Prometheus, lowering: &Lowering<'_>) -> BTreeMa
         (name, Body::yaml(rest.as_ref().unwrap_or(rules).printed()))
     });
     let mut files: BTreeMap<String, Body> = of_components.chain(of_team).collect();
-    let groups = declared.values().map(|groups| &**groups);
-    let tests = Body::yaml(tests(files.keys(), groups, runbooks));
+    let groups = linked.iter().map(|(_, groups, runbook)| (*groups, runbook));
+    let tests = Body::yaml(tests(files.keys(), groups));
     files.insert(TESTS.to_owned(), tests);
     files
 }
@@ -62,7 +87,7 @@ fn declared<'a>(prometheus: &Prometheus, lowering: &Lowering<'a>) -> Declared<'a
     let name = &prometheus.meta.name.value;
     if prometheus.federating.is_some() {
         let own = Cow::Owned(vec![observe::federation(name)]);
-        return Declared::from([(format!("{name}.yml"), own)]);
+        return Declared::from([(format!("{name}.yml"), (name.clone(), own))]);
     }
     let mut declared = Declared::new();
     for (name, declaration) in lowering.declarations() {
@@ -71,17 +96,18 @@ fn declared<'a>(prometheus: &Prometheus, lowering: &Lowering<'a>) -> Declared<'a
             None => Cow::Owned(producers::without_timers(declaration)),
         };
         if !groups.is_empty() {
-            declared.insert(format!("{name}.yml"), groups);
+            declared.insert(format!("{name}.yml"), (name.clone(), groups));
         }
         if let Some(group) = instances::rules(name, lowering) {
-            declared.insert(format!("{name}.ready.yml"), Cow::Owned(vec![group]));
+            let groups = Cow::Owned(vec![group]);
+            declared.insert(format!("{name}.ready.yml"), (name.clone(), groups));
         }
     }
     declared
 }
 
 /// The content of a rule file.
-fn file(groups: &[RuleGroup], runbooks: &Runbook) -> Node {
+fn file(groups: &[RuleGroup], runbook: &Runbook) -> Node {
     let groups = groups.iter().map(|group| {
         let recordings = group.recordings.iter().map(|recording| {
             map([
@@ -95,7 +121,7 @@ fn file(groups: &[RuleGroup], runbooks: &Runbook) -> Node {
                 ("expr", Node::str(&alert.expression)),
                 ("for", Node::str(alert.hold.to_string())),
                 ("labels", map([("severity", alert.severity.to_string())])),
-                ("annotations", map(annotations(alert, runbooks))),
+                ("annotations", map(annotations(group, alert, runbook))),
             ])
         });
         map([("name", Node::str(group.name.as_str()))]).with("rules", seq(recordings.chain(alerts)))
@@ -104,33 +130,29 @@ fn file(groups: &[RuleGroup], runbooks: &Runbook) -> Node {
 }
 
 fn annotations<'a>(
+    group: &RuleGroup,
     alert: &'a Alert,
-    runbooks: &Runbook,
-) -> impl Iterator<Item = (&'static str, Cow<'a, str>)> {
-    let runbook = (alert.severity >= runbooks.from).then(|| {
-        let anchor = alert.name.to_lowercase();
-        ("runbook_url", format!("{}#{anchor}", runbooks.page).into())
-    });
+    runbook: &Runbook,
+) -> [(&'static str, Cow<'a, str>); 3] {
     [
         ("summary", alert.summary.as_str().into()),
         ("description", alert.action.as_str().into()),
+        ("runbook_url", runbook.url(group, alert).into()),
     ]
-    .into_iter()
-    .chain(runbook)
 }
 
 /// The tests for the alerts of components: every proof of every alert, with all rule files loaded.
 fn tests<'a>(
     names: impl Iterator<Item = &'a String>,
-    groups: impl Iterator<Item = &'a [RuleGroup]>,
-    runbooks: &Runbook,
+    files: impl Iterator<Item = (&'a [RuleGroup], &'a Runbook)>,
 ) -> Node {
-    let proofs = groups.flatten().flat_map(|group| {
+    let groups = files.flat_map(|(groups, runbook)| groups.iter().map(move |one| (one, runbook)));
+    let proofs = groups.flat_map(|(group, runbook)| {
         group.alerts.iter().flat_map(move |alert| {
             alert
                 .proofs
                 .iter()
-                .map(move |proof| test(group, alert, proof, runbooks))
+                .map(move |proof| test(group, alert, proof, runbook))
         })
     });
     map([
@@ -140,7 +162,7 @@ fn tests<'a>(
     ])
 }
 
-fn test(group: &RuleGroup, alert: &Alert, proof: &Proof, runbooks: &Runbook) -> Node {
+fn test(group: &RuleGroup, alert: &Alert, proof: &Proof, runbook: &Runbook) -> Node {
     let verb = if proof.fires.is_empty() {
         "is silent"
     } else {
@@ -152,7 +174,8 @@ fn test(group: &RuleGroup, alert: &Alert, proof: &Proof, runbooks: &Runbook) -> 
         .map(|(series, values)| map([("series", series), ("values", values)]));
     let expected = proof.fires.iter().map(|labels| {
         let severity = ("severity", alert.severity.to_string());
-        let said = annotations(alert, runbooks).map(|(name, text)| (name, filled(&text, labels)));
+        let said =
+            annotations(group, alert, runbook).map(|(name, text)| (name, filled(&text, labels)));
         map([
             ("exp_labels", map(labels.iter().cloned().chain([severity]))),
             ("exp_annotations", map(said)),

@@ -95,10 +95,12 @@ fn alerts_link_to_the_runbook_where_there_is_one() {
     let with = |url: &str| watched(|prometheus| prometheus.runbooks(url));
     let linked = rules(&with("https://wiki.example.com/runbook"), "hosts");
     assert!(linked.contains("runbook_url: \"https://wiki.example.com/runbook#hostdiskfull\""));
-    let without = watched(|prometheus| prometheus);
-    assert!(
-        rules(&without, "hosts").contains("runbook_url: \"book/hosts/README.md#hostdiskfull\"")
-    );
+    let published = with("https://git.example.com/test/book/hosts/README.zh.md");
+    let published = rules(&published, "hosts");
+    assert!(published.contains("\"https://git.example.com/test/book/hosts/components/"));
+    assert!(published.contains(".zh.md#disk-full\""));
+    let without = rules(&watched(|prometheus| prometheus), "hosts");
+    assert!(without.contains("runbook_url: \"book/hosts/components/"));
     assert_eq!(codes(&with("wiki")), ["error L0102"]);
 }
 

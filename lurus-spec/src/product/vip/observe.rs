@@ -15,15 +15,15 @@ pub(super) fn rules(name: &Name, address: Ip) -> RuleGroup {
         ClientProbe::SERIES
     );
     RuleGroup::of(name)
-        .procedures(&[("VipNoHolder", "no-holder"), ("VipTwoHolders", "two-holders")])
+        .procedures(&[("VipUnassigned", "no-holder"), ("VipSplitBrain", "two-holders")])
         .alert(
-            Alert::new("VipNoHolder", Severity::Critical, Duration::minutes(1), format!("{holders} == 0 unless on () {answers}"))
+            Alert::new("VipUnassigned", Severity::Critical, Duration::minutes(1), format!("{holders} == 0 unless on () {answers}"))
                 .says("no host holds {{ $labels.address }}", "Users cannot connect. Either no edge is healthy, or keepalived runs nowhere.")
                 .fires(&[(&one, "0x60"), (&other, "0x60")], &labels)
                 .silent(&[(&one, "0x60"), (&other, "1x60")]),
         )
         .alert(
-            Alert::new("VipTwoHolders", Severity::Critical, Duration::minutes(1), format!("{holders} > 1"))
+            Alert::new("VipSplitBrain", Severity::Critical, Duration::minutes(1), format!("{holders} > 1"))
                 .says("several hosts hold {{ $labels.address }}", "They do not receive each other's VRRP packets, and users' connections break at random.")
                 .fires(&[(&one, "1x60"), (&other, "1x60")], &labels)
                 .silent(&[(&one, "0x60"), (&other, "1x60")]),

@@ -40,12 +40,16 @@ pub(super) fn rules(plan: &Plan, workload: &Workload) -> Option<Node> {
     plan.collectors.as_ref()?;
     let name = &workload.name;
     let space = namespace_of(plan.identity(), workload);
+    let runbook = format!("book/k3s/components/{}.md#failure", workload.component);
     let alert = |alert: &str, expression: String, summary: String| {
         map([("alert", alert)])
             .with("expr", expression)
             .with("for", "1m")
             .with("labels", map([("severity", "warning")]))
-            .with("annotations", map([("summary", summary)]))
+            .with(
+                "annotations",
+                map([("summary", summary), ("runbook_url", runbook.clone())]),
+            )
     };
     let late = runs.late.as_secs();
     let own = format!("{{namespace=\"{space}\",cronjob=\"{name}\"}}");

@@ -100,7 +100,7 @@ impl JetStream {
     /// The alert for a stopped server that is not the leader.
     pub async fn alarm(&self) -> Result<Option<Alarm>> {
         Ok(self.follower().await?.map(|victim| Alarm {
-            alert: "NATSClusterSizeChanged",
+            alert: "NatsRoutesMissing",
             cause: Cause::Stopped(vec![victim.service]),
             builds_up: Duration::ZERO,
         }))

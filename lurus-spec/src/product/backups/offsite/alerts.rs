@@ -36,7 +36,7 @@ pub(in crate::product::backups) fn add(
         "the newest backups have not reached the off-site bucket",
         FAILS,
     );
-    let unproven = late("OffsiteRestoreUnproven", "proven_restore", Some(store), tests.late, 60).says(
+    let unproven = late("OffsiteRestoreTestOverdue", "proven_restore", Some(store), tests.late, 60).says(
         "the last off-site restore test of {{ $labels.store }} failed or did not start",
         "Nobody knows whether the off-site copy can be restored. Follow \"The off-site copy is failing or late\" in the runbook.",
     );
@@ -48,7 +48,7 @@ pub(in crate::product::backups) fn add(
         ("OffsiteFailing", "offsite-fails"),
         ("OffsiteLate", "offsite-fails"),
         ("OffsiteWalLate", "offsite-fails"),
-        ("OffsiteRestoreUnproven", "offsite-fails"),
+        ("OffsiteRestoreTestOverdue", "offsite-fails"),
         ("OffsiteUnprotected", "offsite-unprotected"),
     ]);
     let alerts = [failing, unprotected, behind, unproven].into_iter();

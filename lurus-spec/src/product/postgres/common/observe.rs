@@ -210,7 +210,7 @@ pub(in crate::product) fn rules(job: &Name) -> RuleGroup {
     let read_only = one("pg_settings_default_transaction_read_only", ",server=\"x\"");
     let differs = "described_differences{$job,instance=\"a\",server=\"x\",what=\"w\"}";
     let database = [ONE, &[("datname", "d")]].concat();
-    RuleGroup::of(job).procedures(&[("PostgresDown", "no-connections"), ("PostgresSlotRetainsWal", "slot"), ("PostgresReplicationLag", "data-lost"), ("PostgresDiskFull", "disk-full"), ("PostgresCorrupt", "corrupt"), ("PostgresWraparound", "wraparound"), ("PostgresLockWait", "lock-waits")])
+    RuleGroup::of(job).procedures(&[("PostgresExporterDown", "exporter-down"), ("PostgresConnectionsHigh", "no-connections"), ("PostgresDeadlocks", "deadlocks"), ("PostgresLongTransaction", "long-transaction"), ("PostgresConfigDrift", "drift"), ("PostgresDown", "no-connections"), ("PostgresSlotRetainsWal", "slot"), ("PostgresReplicationLag", "replica-lags"), ("PostgresDiskFull", "disk-full"), ("PostgresCorrupt", "corrupt"), ("PostgresWraparound", "wraparound"), ("PostgresLockWait", "lock-waits")])
         .alert(corrupt())
         .alert(wraparound())
         .alert(lock_wait())
@@ -330,7 +330,7 @@ pub(in crate::product) fn rules(job: &Name) -> RuleGroup {
         )
         .alert(
             Alert::new(
-                "PostgresDiffers",
+                "PostgresConfigDrift",
                 Severity::Info,
                 Duration::minutes(15),
                 "max by (job, instance, what) (described_differences{$job}) == 1",

@@ -40,7 +40,7 @@ pub(in crate::product) fn rules(name: &Name, synchronous: bool, store: &str) -> 
     let streaming = one("patroni_postgres_streaming");
     let written = of("patroni_xlog_location", "b");
     let replayed = one("patroni_xlog_replayed_location");
-    let group = RuleGroup::of(name).procedures(&[("PatroniDown", "member-down"), ("PatroniNoLeader", "primary-fails"), ("PatroniTwoLeaders", "two-primaries"), ("PatroniFailover", "primary-fails"), ("PatroniPostgresDown", "member-down"), ("PatroniNoSyncStandby", "replica-fails"), ("PatroniReplicaNotStreaming", "data-lost"), ("PatroniReplicaLagBytes", "data-lost"), ("PatroniDcsStale", "store-unreachable"), ("PatroniFailsafeActive", "store-unreachable")])
+    let group = RuleGroup::of(name).procedures(&[("PatroniPaused", "paused"), ("PatroniPendingRestart", "pending-restart"), ("PatroniDown", "member-down"), ("PatroniNoLeader", "primary-fails"), ("PatroniTwoLeaders", "two-primaries"), ("PatroniFailover", "primary-fails"), ("PatroniPostgresDown", "member-down"), ("PatroniNoSyncStandby", "replica-lags"), ("PatroniReplicaNotStreaming", "replica-lags"), ("PatroniReplicaLagBytes", "replica-lags"), ("PatroniDcsStale", "store-unreachable"), ("PatroniFailsafeActive", "store-unreachable")])
         .record("job:patroni_primary:sum", "sum by (job, scope) (patroni_primary{$job})")
         .record(
             "job:patroni_replay_lag_bytes:max",

@@ -16,7 +16,7 @@ pub(super) fn rules(exporter: &Name) -> RuleGroup {
                   state=\"streaming\",server=\"x\"}";
     let standby = |label, value| [SCOPE, &[("instance", "a"), (label, value)]].concat();
     postgres::rules(exporter)
-        .procedures(&[("PostgresTwoPrimaries", "two-primaries"), ("PostgresNoPrimary", "primary-lost"), ("PostgresStandbyGone", "data-lost"), ("PostgresStandbyLagBytes", "data-lost")])
+        .procedures(&[("PostgresTwoPrimaries", "two-primaries"), ("PostgresNoPrimary", "primary-lost"), ("PostgresStandbySlotInactive", "slot"), ("PostgresStandbyLagBytes", "replica-lags")])
         .record(
             "job:pg_primaries:sum",
             "sum by (job) (1 - pg_replication_is_replica{$job})",
@@ -57,7 +57,7 @@ pub(super) fn rules(exporter: &Name) -> RuleGroup {
         )
         .alert(
             Alert::new(
-                "PostgresStandbyGone",
+                "PostgresStandbySlotInactive",
                 Severity::Warning,
                 Duration::minutes(5),
                 "max by (job, instance, slot_name) (pg_replication_slots_active{$job}) == 0",

@@ -27,7 +27,7 @@ pub(super) fn rules(name: &Name, members: usize) -> RuleGroup {
          new master, and then fails back automatically.",
     );
     of_servers
-        .procedures(&[("RedisDown", "master-fails"), ("RedisClusterDown", "shard-lost"), ("RedisClusterSlotsLost", "shard-lost"), ("RedisClusterNodesMissing", "volume-lost"), ("RedisReplicaLinkDown", "replica-fails"), ("RedisMasterWithoutReplica", "replica-fails"), ("RedisMastersTogether", "fail-back")])
+        .procedures(&[("RedisDown", "master-fails"), ("RedisClusterDown", "shard-lost"), ("RedisClusterSlotsLost", "shard-lost"), ("RedisClusterNodesMissing", "volume-lost"), ("RedisReplicaLinkDown", "replica-fails"), ("RedisMasterWithoutReplica", "replica-fails"), ("RedisMastersColocated", "fail-back")])
         .alert(
             Alert::new(
                 "RedisClusterDown",
@@ -69,7 +69,7 @@ pub(super) fn rules(name: &Name, members: usize) -> RuleGroup {
         .alert(server::link_down())
         .alert(
             Alert::new(
-                "RedisMastersTogether",
+                "RedisMastersColocated",
                 Severity::Warning,
                 Duration::minutes(10),
                 // Without a `host` label it is unknown which masters share a host.

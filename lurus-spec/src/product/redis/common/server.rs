@@ -265,7 +265,7 @@ pub(in crate::product) fn rules(name: &Name, down: &str, action: &str) -> RuleGr
     let used = "redis_memory_used_bytes{$job,instance=\"a\"}";
     let limit = "redis_memory_max_bytes{$job,instance=\"a\"}";
     RuleGroup::of(name)
-        .procedures(&[("RedisRejectedConnections", "refused"), ("RedisRejectsWrites", "refused")])
+        .procedures(&[("RedisRejectedConnections", "refused"), ("RedisExporterDown", "exporter-down"), ("RedisMemoryHigh", "refused"), ("RedisPersistenceFailing", "refused"), ("RedisRejectsWrites", "refused")])
         .alert(rejects_writes())
         .record("job:redis_up:sum", "sum by (job) (redis_up{$job})")
         .record(

@@ -45,7 +45,7 @@ fn of_servers(name: &Name, replicas: bool) -> RuleGroup {
             "If it was the master, a replica has been promoted. Check its log{{ with $labels.host }} on {{ . }}{{ end }}; when it restarts, it \
              replicates the new master.",
         )
-        .procedures(&[("RedisDown", "master-fails"), ("RedisNoMaster", "master-fails")])
+        .procedures(&[("RedisDown", "master-fails"), ("RedisReplicaLinkDown", "replica-fails"), ("RedisMasterWithoutReplica", "replica-fails"), ("RedisNoMaster", "master-fails")])
         .alert(no_master())
         .alert(server::link_down())
         .alert(server::without_replica());

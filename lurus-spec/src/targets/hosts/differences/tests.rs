@@ -52,7 +52,7 @@ fn a_host_tells_its_differences_where_they_are_collected() {
     assert_eq!(finds(&tells), finds(&runs));
 }
 
-/// `HostNotCompared` looks at the age of a file, which must not wait for the first comparison.
+/// `HostDriftCheckOverdue` looks at the age of a file, which must not wait for the first comparison.
 #[test]
 fn a_host_that_was_never_compared_is_noticed() {
     let mut cluster = cluster();
