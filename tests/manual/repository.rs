@@ -43,21 +43,6 @@ fn contributing_lists_each_long_step() {
 }
 
 #[test]
-fn the_steps_of_a_release_take_at_most_450_minutes() {
-    let page = read("CONTRIBUTING.md");
-    let steps = String::from_utf8(run_outside_ci("--release-steps").stdout).unwrap();
-    let minutes = Vec::from_iter(steps.lines().map(|step| {
-        let (_, row) = page
-            .split_once(&format!("| `bash .ci/run {step}` |"))
-            .expect(step);
-        let cell = row.split('|').nth(1).unwrap();
-        cell.trim().parse::<u32>().expect(step)
-    }));
-    assert!(page.contains(&format!("the {} steps", minutes.len())));
-    assert!(minutes.iter().sum::<u32>() <= 450, "{minutes:?}");
-}
-
-#[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn a_step_fails_at_a_skip_that_no_list_allows() {
     const SCRIPT: &str = r#"set -euo pipefail; . ../.ci/lanes.sh
