@@ -43,6 +43,16 @@ fn the_options_are_fresh() {
 }
 
 #[test]
+fn what_components_share_stands_once() {
+    let options = printed_by(&["options", "--format", "markdown"]);
+    for row in [".stack(", "EndpointRef::new(", "SqlUser::new("] {
+        assert_eq!(options.matches(&format!("\n| `{row}")).count(), 1, "{row}");
+    }
+    let alone = printed_by(&["options", "patroni", "--format", "markdown"]);
+    assert!(alone.contains("\n| `.stack(") && alone.contains("\n| `SqlUser::new("));
+}
+
+#[test]
 fn each_name_of_the_prelude_has_an_entry() {
     let options = printed_by(&["options", "--format", "markdown"]);
     let is_in_name = |c: char| c.is_ascii_alphanumeric() || c == '_';

@@ -117,11 +117,12 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         (Layout::Text, None) => list(&manuals),
         (Layout::Text, Some(manual)) => page(manual),
         (Layout::Markdown, None) => {
-            let chapters = manuals.iter().map(chapter);
-            let chapters: Vec<String> = TOPICS.iter().map(Topic::chapter).chain(chapters).collect();
-            chapters.join("\n")
+            let shared = Shared::by(&manuals);
+            let topics = TOPICS.iter().map(Topic::chapter).chain([shared.chapter()]);
+            let chapters = manuals.iter().map(|manual| chapter(manual, &shared));
+            Vec::from_iter(topics.chain(chapters)).join("\n")
         }
-        (Layout::Markdown, Some(manual)) => chapter(manual),
+        (Layout::Markdown, Some(manual)) => chapter(manual, &Shared::default()),
     };
     print(&text)?;
     Ok(Verdict::Fine)
@@ -236,26 +237,95 @@ fn values<'v>(values: impl IntoIterator<Item = &'v ValueDoc>) -> String {
     out
 }
 
-fn chapter(manual: &Manual) -> String {
+/// What a document about several components prints only once.
+#[derive(Default)]
+struct Shared {
+    options: Vec<&'static OptionDoc>,
+    types: Vec<&'static ValueDoc>,
+}
+
+impl Shared {
+    fn by(manuals: &[Manual]) -> Self {
+        let common = manuals
+            .iter()
+            .flat_map(|manual| manual.all_options().skip(manual.options.len()));
+        Self {
+            // Each component has its own default for the memory.
+            options: repeated(common.filter(|option| option.name != "memory")),
+            types: repeated(manuals.iter().flat_map(types)),
+        }
+    }
+
+    fn chapter(&self) -> String {
+        let rows = self.options.iter();
+        let rows = rows.map(|option| row(option, option.default.unwrap_or(REQUIRED)));
+        format!(
+            "## common\n\nEvery component has these options, unless its own table replaces one.\n\n{OPTIONS}{}{}",
+            String::from_iter(rows),
+            tables("several components", self.types.iter().copied())
+        )
+    }
+}
+
+/// The items that occur more than once.
+fn repeated<T: PartialEq>(items: impl Iterator<Item = T>) -> Vec<T> {
+    let (mut seen, mut again) = (Vec::new(), Vec::new());
+    for item in items {
+        if !seen.contains(&item) {
+            seen.push(item);
+        } else if !again.contains(&item) {
+            again.push(item);
+        }
+    }
+    again
+}
+
+/// The types that a component's options take, and those of its reference.
+fn types(manual: &Manual) -> Vec<&'static ValueDoc> {
+    let mut types = manual.values();
+    types.extend(reference(manual));
+    types
+}
+
+const OPTIONS: &str = "| option | default | a change costs | |\n|---|---|---|---|\n";
+const REQUIRED: &str = "none, it is required";
+
+fn chapter(manual: &Manual, shared: &Shared) -> String {
+    let Manual { kind, doc, .. } = manual;
     let mut out = format!(
-        "## {}\n\n{}\n\n`{}`\n\n| option | default | a change costs | |\n|---|---|---|---|\n",
-        manual.kind,
-        manual.doc,
+        "## {kind}\n\n{doc}\n\n`{}`\n\n{OPTIONS}",
         manual.typed_new()
     );
     for option in manual.all_options() {
-        let idle = idle_on(option).map(|targets| format!("It has no effect on {targets}."));
-        let words = option.doc.split_whitespace().chain(idle.as_deref());
-        let cells = [
-            format!("`{}`", heading(option)),
-            default(manual, option).to_owned(),
-            cost(option.cost).to_owned(),
-            words.collect::<Vec<_>>().join(" "),
-        ];
-        let cells = cells.map(|cell| cell.replace('|', "\\|"));
-        out += &format!("| {} |\n", cells.join(" | "));
+        if !shared.options.contains(&option) {
+            out += &row(option, default(manual, option));
+        }
     }
-    out + &tables(manual.kind, manual.values()) + &tables(manual.kind, reference(manual))
+    let (elsewhere, own): (Vec<_>, Vec<_>) = types(manual)
+        .into_iter()
+        .partition(|value| shared.types.contains(value));
+    if !shared.options.is_empty() {
+        out += "\nSee also: [common options](#common)";
+        for ValueDoc { name, .. } in elsewhere {
+            let anchor = name.to_lowercase();
+            out += &format!(", [`{name}`](#{anchor}-of-several-components)");
+        }
+        out += ".\n";
+    }
+    out + &tables(kind, own)
+}
+
+fn row(option: &OptionDoc, default: &str) -> String {
+    let idle = idle_on(option).map(|targets| format!("It has no effect on {targets}."));
+    let words = option.doc.split_whitespace().chain(idle.as_deref());
+    let cells = [
+        format!("`{}`", heading(option)),
+        default.to_owned(),
+        cost(option.cost).to_owned(),
+        words.collect::<Vec<_>>().join(" "),
+    ];
+    let cells = cells.map(|cell| cell.replace('|', "\\|"));
+    format!("| {} |\n", cells.join(" | "))
 }
 
 /// How the values of types are made, for a document.
@@ -333,7 +403,7 @@ fn typed(call: &str) -> String {
 fn default(manual: &Manual, option: &OptionDoc) -> &'static str {
     match built_in(manual) {
         Some(built_in) if option.name == "memory" => built_in.memory,
-        Some(_) | None => option.default.unwrap_or("none, it is required"),
+        Some(_) | None => option.default.unwrap_or(REQUIRED),
     }
 }
 

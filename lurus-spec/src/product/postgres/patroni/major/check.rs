@@ -13,8 +13,7 @@ pub(in crate::product::postgres) const TAGGED: Rule = Rule {
 this tag does not build it again. So if the tag stays and the base image changes, some members would run one version of
 PostgreSQL and some another, and those with the new one would not start on the existing data.
 
-Write the major version into the tag, as in `4.1.6-pg17`. A tag without it is accepted for PostgreSQL 15 and 16, as in earlier
-releases of Lurus.
+Write the major version into the tag, as in `4.1.6-pg17`. A tag without it is accepted for PostgreSQL 15 and 16.
 
 To upgrade a running cluster, append its current version: `4.1.6-pg17-from16`. The image then has the binaries of both.",
     source: "the image's Dockerfile; PostgreSQL, Upgrading a PostgreSQL Cluster",
