@@ -312,7 +312,7 @@ fn chapter(manual: &Manual, shared: &Shared) -> String {
         }
         out += ".\n";
     }
-    out + &tables(kind, own)
+    out + &tables(kind, &own)
 }
 
 fn row(option: &OptionDoc, default: &str) -> String {
