@@ -291,7 +291,7 @@ fn alone() -> Cluster {
     let etcd = cluster.add(Etcd::new("etcd").on(host));
     cluster.add(Patroni::new("pg").on(host).etcd(&etcd));
     cluster.add(Nats::new("nats").on(host));
-    cluster.add(Consul::new("consul").on(host));
+    cluster.add(Consul::new("consul").on(host).agents([NODES[1], NODES[2]]));
     cluster.add(NodeExporter::new("node-exporter").on(NODES));
     cluster
 }

@@ -291,5 +291,5 @@ fn a_federation_alerts_through_the_alertmanager_of_its_source() {
             .any(|flow| (flow.from.as_str(), flow.to.as_str()) == ("history", "alertmanager"))
     );
     let front = file(&cluster, "book/hosts/README.md");
-    assert!(front.contains("[FederationSourceDown](components/history.md#source-down)"));
+    assert!(front.contains("`FederationSourceDown` (history): [A source does not answer](components/history.md#source-down)"));
 }
