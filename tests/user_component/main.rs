@@ -370,6 +370,19 @@ fn the_book_has_its_failures_with_their_commands() {
 }
 
 #[test]
+fn an_alert_without_a_procedure_gets_a_section_with_its_action() {
+    let compiled = compiled();
+    let page = file(&compiled, "store/book/hosts/components/objects.md");
+    let (_, section) = page
+        .split_once("## <a id=\"objectstorepiecesmissing\"></a>")
+        .expect("a section");
+    assert!(
+        section.contains("start the servers that are away"),
+        "{page}"
+    );
+}
+
+#[test]
 fn another_name_for_its_data_is_a_danger() {
     let compiled = compiled();
     for (path, key) in [
