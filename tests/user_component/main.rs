@@ -371,7 +371,7 @@ fn the_book_has_its_failures_with_their_commands() {
 
 #[test]
 fn an_alert_without_a_procedure_gets_a_section_with_its_action() {
-    let compiled = compiled();
+    let compiled = compile(&watched()).unwrap_or_else(|report| panic!("{:?}", titles(&report)));
     let page = file(&compiled, "store/book/hosts/components/objects.md");
     let (_, section) = page
         .split_once("## <a id=\"objectstorepiecesmissing\"></a>")
