@@ -8,7 +8,6 @@ work=$(mktemp -d)
 discard() { [ -z "$probe" ] || docker rm --volumes "$probe" > /dev/null; probe=''; }
 trap 'discard; rm -rf "$work"' EXIT
 trap 'exit 1' HUP INT TERM
-problem() { printf '%s: %s\n' "$service" "$1" >&2 && shift && printf '  %s\n' "$@" >&2 && status=1; }
 
 # image SERVICE CONTAINER PATH…: each VOLUME of the member's image has to be among the paths.
 image() {
@@ -17,18 +16,13 @@ image() {
     # Read from the compose file, so that a release does not change this script.
     image=$(awk -v head="  ${member:?}:" '{ gsub(/["\r]/, "") } $0 == head { found = 1 } found && $1 == "image:" { print $2; exit }' "$(dirname "$0")"/docker-compose*.yml)
     docker image inspect --format '{{range $path, $_ := index .Config "Volumes"}}{{println $path}}{{end}}' "$image" > "$work/volumes"
-    while IFS= read -r path; do
-        [ -n "$path" ] || continue
-        path=/${path#/} && path=${path%/}
-        case " $* " in *" $path "*) continue ;; esac
-        name=$(printf %s "${path##*/}" | tr '[:upper:]' '[:lower:]' | tr -c a-z0-9 - | sed 's/^-*//')
-        problem "$image has \`VOLUME $path\`, which the description lacks: each instance would have its own files there, without a backup" \
-            "to keep the files, add \`.volume(\"$name\", \"$path\", \"1GiB\")\`, or \`.shares(…)\` if another service has that volume" \
-            "if they may be lost, add \`.anonymous_volume(\"$path\")\`, which changes no container"
-        if docker container inspect "$container" > /dev/null 2>&1; then
-            echo "  a new volume does not get the present files: first save them with \`docker cp $container:$path .\`" >&2
-        fi
-    done < "$work/volumes"
+    check_volumes "$@" < "$work/volumes"
+}
+
+how_to_save() {
+    if docker container inspect "$container" > /dev/null 2>&1; then
+        echo "  a new volume does not get the present files: first save them with \`docker cp $container:$1 .\`" >&2
+    fi
 }
 
 # A container that never runs, so the image needs no shell.
@@ -108,6 +102,22 @@ host_path() {
     [ -e "$1" ] || problem "this machine has no $1" "create it, and let the program's user access it"
 }
 
+# shellcheck shell=sh disable=SC2034,SC2154
+problem() { printf '%s: %s\n' "$service" "$1" >&2 && shift && printf '  %s\n' "$@" >&2 && status=1; }
+
+# check_volumes PATH…: each VOLUME of `image`, one in each line of the input, has to be among the paths of `service`.
+check_volumes() {
+    while IFS= read -r path; do
+        [ -n "$path" ] || continue
+        path=/${path#/} && path=${path%/}
+        case " $* " in *" $path "*) continue ;; esac
+        name=$(printf %s "${path##*/}" | tr '[:upper:]' '[:lower:]' | tr -c a-z0-9 - | sed 's/^-*//')
+        problem "$image has \`VOLUME $path\`, which the description lacks: each instance would have its own files there, without a backup" \
+            "to keep the files, add \`.volume(\"$name\", \"$path\", \"1GiB\")\`, or \`.shares(…)\` if another service has that volume" \
+            "if they may be lost, add \`.anonymous_volume(\"$path\")\`, which changes no container"
+        how_to_save "$path"
+    done
+}
 for member; do
     case $member in
         (billing-1)

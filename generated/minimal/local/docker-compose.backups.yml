@@ -61,7 +61,7 @@ services:
     labels:
       lurus.component: backups
       lurus.host: node-2
-      lurus.config: "d19ba21cdbd073dd"
+      lurus.config: "664821db2ff5a48d"
   backups-nats:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.15.4-redis7.2.17-4f690437"
     pull_policy: never
@@ -74,6 +74,7 @@ services:
     environment:
       LINK_ADDRESS: backups-nats
       LINK_SECRET: "${BACKUPS_LINK:?run sh generated/minimal/local/secrets.sh}"
+      NATS_AUTHORITY: /etc/cluster-tls/ca.crt
       NATS_DESCRIBED: "USAGE:name,subjects,storage,num_replicas,max_bytes,retention,discard,max_age,duplicate_window EVENTS:name,subjects,storage,num_replicas,max_bytes,retention,discard,max_age,duplicate_window"
       NATS_PASSWORD: "${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
       NATS_SERVERS: "nats-1:4222,nats-2:4222,nats-3:4222"
@@ -82,6 +83,12 @@ services:
       PGBACKREST_REPO1_CIPHER_PASS: "${BACKUPS_PASS:?run sh generated/minimal/local/secrets.sh}"
     volumes:
       - "backups-1-repository:/var/lib/postgresql/data"
+      - type: bind
+        source: "./provided/tls.d/backups-nats"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: backups-nats
     networks:
       data: {}
@@ -119,6 +126,7 @@ services:
     environment:
       LINK_ADDRESS: backups-nats-try
       LINK_SECRET: "${BACKUPS_LINK:?run sh generated/minimal/local/secrets.sh}"
+      NATS_AUTHORITY: /etc/cluster-tls/ca.crt
       NATS_DESCRIBED: "USAGE:name,subjects,storage,num_replicas,max_bytes,retention,discard,max_age,duplicate_window EVENTS:name,subjects,storage,num_replicas,max_bytes,retention,discard,max_age,duplicate_window"
       NATS_PASSWORD: "${NATS_APP_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
       NATS_SERVERS: "nats-1:4222,nats-2:4222,nats-3:4222"
@@ -127,6 +135,12 @@ services:
       PGBACKREST_REPO1_CIPHER_PASS: "${BACKUPS_PASS:?run sh generated/minimal/local/secrets.sh}"
     volumes:
       - "backups-1-repository:/var/lib/postgresql/data"
+      - type: bind
+        source: "./provided/tls.d/backups-nats-try"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: backups-nats-try
     networks:
       data: {}
@@ -246,9 +260,16 @@ services:
       LINK_SECRET: "${BACKUPS_LINK:?run sh generated/minimal/local/secrets.sh}"
       PGBACKREST_REPO1_CIPHER_PASS: "${BACKUPS_PASS:?run sh generated/minimal/local/secrets.sh}"
       REDISCLI_AUTH: "${REDIS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
-      REDIS_SERVERS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
+      REDIS_AUTHORITY: /etc/cluster-tls/ca.crt
+      REDIS_SERVERS: "redis-1:7501,redis-2:7502,redis-3:7503,redis-4:7504,redis-5:7505,redis-6:7506"
     volumes:
       - "backups-1-repository:/var/lib/postgresql/data"
+      - type: bind
+        source: "./provided/tls.d/backups-redis"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: backups-redis
     networks:
       data: {}
@@ -288,9 +309,16 @@ services:
       LINK_SECRET: "${BACKUPS_LINK:?run sh generated/minimal/local/secrets.sh}"
       PGBACKREST_REPO1_CIPHER_PASS: "${BACKUPS_PASS:?run sh generated/minimal/local/secrets.sh}"
       REDISCLI_AUTH: "${REDIS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
-      REDIS_SERVERS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
+      REDIS_AUTHORITY: /etc/cluster-tls/ca.crt
+      REDIS_SERVERS: "redis-1:7501,redis-2:7502,redis-3:7503,redis-4:7504,redis-5:7505,redis-6:7506"
     volumes:
       - "backups-1-repository:/var/lib/postgresql/data"
+      - type: bind
+        source: "./provided/tls.d/backups-redis-try"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: backups-redis-try
     networks:
       data: {}

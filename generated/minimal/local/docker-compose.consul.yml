@@ -13,10 +13,17 @@ services:
       CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run sh generated/minimal/local/secrets.sh}"
       CONSUL_HTTP_ADDR: "127.0.0.1:8500"
       GOMEMLIMIT: "483183819B"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
       - "./config/consul-1/agent:/etc/consul/agent:ro"
       - "./config/consul-1/on-node-1:/etc/consul/on-node-1:ro"
       - "consul-1-data:/consul/data"
+      - type: bind
+        source: "./provided/tls.d/consul-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: consul-1
     networks:
       app: {}
@@ -24,13 +31,13 @@ services:
         ipv4_address: "10.0.1.151"
       monitoring: {}
     ports:
-      - "127.0.0.1:${LOCAL_PORT_8500:-8500}:8500"
+      - "127.0.0.1:${LOCAL_PORT_8501:-8501}:8501"
     healthcheck:
       test:
         - CMD
         - sh
         - "-c"
-        - "wget -q -T 3 -O - http://consul-1:8500/v1/status/leader | grep -q :"
+        - "wget -q -T 3 -O - http://127.0.0.1:8500/v1/status/leader | grep -q :"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -55,7 +62,8 @@ services:
     labels:
       lurus.component: consul
       lurus.host: node-1
-      lurus.config: "e930cd22b2f7d3db"
+      lurus.encryption: required
+      lurus.config: "e1d84b40c8f32f6c"
   consul-2:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"
@@ -68,10 +76,17 @@ services:
       CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run sh generated/minimal/local/secrets.sh}"
       CONSUL_HTTP_ADDR: "127.0.0.1:8500"
       GOMEMLIMIT: "483183819B"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
       - "./config/consul-2/agent:/etc/consul/agent:ro"
       - "./config/consul-2/on-node-2:/etc/consul/on-node-2:ro"
       - "consul-2-data:/consul/data"
+      - type: bind
+        source: "./provided/tls.d/consul-2"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: consul-2
     networks:
       app: {}
@@ -79,13 +94,13 @@ services:
         ipv4_address: "10.0.1.237"
       monitoring: {}
     ports:
-      - "127.0.0.1:${LOCAL_PORT_8600:-8600}:8500"
+      - "127.0.0.1:${LOCAL_PORT_8601:-8601}:8501"
     healthcheck:
       test:
         - CMD
         - sh
         - "-c"
-        - "wget -q -T 3 -O - http://consul-2:8500/v1/status/leader | grep -q :"
+        - "wget -q -T 3 -O - http://127.0.0.1:8500/v1/status/leader | grep -q :"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -110,7 +125,8 @@ services:
     labels:
       lurus.component: consul
       lurus.host: node-2
-      lurus.config: "a3a8eeb941aa44a0"
+      lurus.encryption: required
+      lurus.config: "4655063395b0391b"
   consul-3:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"
@@ -123,10 +139,17 @@ services:
       CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run sh generated/minimal/local/secrets.sh}"
       CONSUL_HTTP_ADDR: "127.0.0.1:8500"
       GOMEMLIMIT: "483183819B"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
       - "./config/consul-3/agent:/etc/consul/agent:ro"
       - "./config/consul-3/on-node-3:/etc/consul/on-node-3:ro"
       - "consul-3-data:/consul/data"
+      - type: bind
+        source: "./provided/tls.d/consul-3"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: consul-3
     networks:
       app: {}
@@ -134,13 +157,13 @@ services:
         ipv4_address: "10.0.1.196"
       monitoring: {}
     ports:
-      - "127.0.0.1:${LOCAL_PORT_8700:-8700}:8500"
+      - "127.0.0.1:${LOCAL_PORT_8701:-8701}:8501"
     healthcheck:
       test:
         - CMD
         - sh
         - "-c"
-        - "wget -q -T 3 -O - http://consul-3:8500/v1/status/leader | grep -q :"
+        - "wget -q -T 3 -O - http://127.0.0.1:8500/v1/status/leader | grep -q :"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -165,7 +188,8 @@ services:
     labels:
       lurus.component: consul
       lurus.host: node-3
-      lurus.config: "c34b886e90904dde"
+      lurus.encryption: required
+      lurus.config: "cc6a065e0a8d6908"
 networks:
   app:
     ipam:

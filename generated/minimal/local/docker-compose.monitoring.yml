@@ -57,7 +57,7 @@ services:
       lurus.host: node-1
       lurus.encryption: "off"
       lurus.client-auth: token
-      lurus.config: "5865803141fa5dce"
+      lurus.config: "bfc5d381d5846875"
   alertmanager-2:
     image: "prom/alertmanager:v0.35.1"
     entrypoint:
@@ -114,7 +114,7 @@ services:
       lurus.host: node-2
       lurus.encryption: "off"
       lurus.client-auth: token
-      lurus.config: "5865803141fa5dce"
+      lurus.config: "bfc5d381d5846875"
   alertmanager-3:
     image: "prom/alertmanager:v0.35.1"
     entrypoint:
@@ -171,7 +171,7 @@ services:
       lurus.host: node-3
       lurus.encryption: "off"
       lurus.client-auth: token
-      lurus.config: "5865803141fa5dce"
+      lurus.config: "bfc5d381d5846875"
   clickhouse-1:
     image: "clickhouse/clickhouse-server:26.8.36.3-alpine"
     user: "101:101"
@@ -186,11 +186,18 @@ services:
     volumes:
       - "./config/clickhouse-1/clickhouse:/etc/clickhouse:ro"
       - "clickhouse-1-data:/var/tmp"
+      - type: bind
+        source: "./provided/tls.d/clickhouse-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: clickhouse-1
     networks:
-      monitoring: {}
+      monitoring:
+        ipv4_address: "10.0.2.209"
     ports:
-      - "127.0.0.1:${LOCAL_PORT_8123:-8123}:8123"
+      - "127.0.0.1:${LOCAL_PORT_8443:-8443}:8443"
     healthcheck:
       test:
         - CMD
@@ -200,12 +207,14 @@ services:
         - /dev/null
         - "-T"
         - "3"
-        - "http://clickhouse-1:8123/ping"
+        - "--no-check-certificate"
+        - "https://clickhouse-1:8443/ping"
       interval: "10s"
       timeout: "5s"
       retries: 3
       start_period: "60s"
     restart: unless-stopped
+    init: true
     read_only: true
     tmpfs:
       - "/var/lib/clickhouse:size=512m"
@@ -226,7 +235,8 @@ services:
     labels:
       lurus.component: clickhouse
       lurus.host: node-3
-      lurus.config: "49f87358478fef69"
+      lurus.encryption: required
+      lurus.config: "13371c3895907305"
   clickhouse-schema:
     image: "clickhouse/clickhouse-server:26.8.36.3-alpine"
     user: "101:101"
@@ -237,6 +247,12 @@ services:
       CLICKHOUSE_ADMIN_PASSWORD: "${CLICKHOUSE_ADMIN_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
     volumes:
       - "./config/clickhouse-schema/clickhouse:/etc/clickhouse:ro"
+      - type: bind
+        source: "./provided/tls.d/clickhouse-schema"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: clickhouse-schema
     networks:
       monitoring: {}
@@ -265,7 +281,7 @@ services:
     labels:
       lurus.component: clickhouse
       lurus.host: node-3
-      lurus.config: "dc34203e79313ab3"
+      lurus.config: "e4c46884746e201a"
   federation-1:
     image: "prom/prometheus:v3.13.5"
     entrypoint:
@@ -326,7 +342,7 @@ services:
     labels:
       lurus.component: federation
       lurus.host: node-3
-      lurus.config: "819c14615d3138f3"
+      lurus.config: "a19fb11a2cb3cd34"
   grafana-1:
     image: "grafana/grafana:12.4.15"
     user: "472:0"
@@ -401,8 +417,15 @@ services:
       - "--collector.filesystem.fs-types-exclude=^(autofs|binfmt_misc|bpf|cgroup2?|configfs|debugfs|devpts|devtmpfs|efivarfs|fusectl|hugetlbfs|iso9660|mqueue|nsfs|overlay|proc|pstore|rpc_pipefs|securityfs|selinuxfs|squashfs|sysfs|tmpfs|tracefs)$$"
       - "--web.listen-address=0.0.0.0:9100"
       - "--path.udev.data=/host/run/udev/data"
+      - "--collector.textfile.directory=/etc/cluster-tls"
     volumes:
       - "/:/host:ro"
+      - type: bind
+        source: "./provided/tls.d/node-exporter-node-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: node-exporter-node-1
     networks:
       monitoring: {}
@@ -447,8 +470,15 @@ services:
       - "--collector.filesystem.fs-types-exclude=^(autofs|binfmt_misc|bpf|cgroup2?|configfs|debugfs|devpts|devtmpfs|efivarfs|fusectl|hugetlbfs|iso9660|mqueue|nsfs|overlay|proc|pstore|rpc_pipefs|securityfs|selinuxfs|squashfs|sysfs|tmpfs|tracefs)$$"
       - "--web.listen-address=0.0.0.0:9100"
       - "--path.udev.data=/host/run/udev/data"
+      - "--collector.textfile.directory=/etc/cluster-tls"
     volumes:
       - "/:/host:ro"
+      - type: bind
+        source: "./provided/tls.d/node-exporter-node-2"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: node-exporter-node-2
     networks:
       monitoring: {}
@@ -493,8 +523,15 @@ services:
       - "--collector.filesystem.fs-types-exclude=^(autofs|binfmt_misc|bpf|cgroup2?|configfs|debugfs|devpts|devtmpfs|efivarfs|fusectl|hugetlbfs|iso9660|mqueue|nsfs|overlay|proc|pstore|rpc_pipefs|securityfs|selinuxfs|squashfs|sysfs|tmpfs|tracefs)$$"
       - "--web.listen-address=0.0.0.0:9100"
       - "--path.udev.data=/host/run/udev/data"
+      - "--collector.textfile.directory=/etc/cluster-tls"
     volumes:
       - "/:/host:ro"
+      - type: bind
+        source: "./provided/tls.d/node-exporter-node-3"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: node-exporter-node-3
     networks:
       monitoring: {}
@@ -551,6 +588,12 @@ services:
       - "./config/prometheus-1/prometheus:/etc/prometheus:ro"
       - "./config/prometheus-1/prometheus-rules:/etc/prometheus-rules:ro"
       - "prometheus-1-data:/prometheus"
+      - type: bind
+        source: "./provided/tls.d/prometheus-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: prometheus-1
     networks:
       app: {}
@@ -592,7 +635,7 @@ services:
     labels:
       lurus.component: prometheus
       lurus.host: node-1
-      lurus.config: "676fd46706d96cfe"
+      lurus.config: "924abbc68c626129"
   prometheus-2:
     image: "prom/prometheus:v3.13.5"
     entrypoint:
@@ -614,6 +657,12 @@ services:
       - "./config/prometheus-2/prometheus:/etc/prometheus:ro"
       - "./config/prometheus-2/prometheus-rules:/etc/prometheus-rules:ro"
       - "prometheus-2-data:/prometheus"
+      - type: bind
+        source: "./provided/tls.d/prometheus-2"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: prometheus-2
     networks:
       app: {}
@@ -655,7 +704,7 @@ services:
     labels:
       lurus.component: prometheus
       lurus.host: node-2
-      lurus.config: "36489949dcc30861"
+      lurus.config: "6e898f16005aef6c"
   monitoring_wait:
     image: "clickhouse/clickhouse-server:26.8.36.3-alpine"
     pull_policy: never

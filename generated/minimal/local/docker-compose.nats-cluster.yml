@@ -18,6 +18,12 @@ services:
     volumes:
       - "./config/nats-1/nats:/etc/nats:ro"
       - "nats-1-data:/var/tmp"
+      - type: bind
+        source: "./provided/tls.d/nats-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: nats-1
     networks:
       data: {}
@@ -58,7 +64,9 @@ services:
     labels:
       lurus.component: nats
       lurus.host: node-1
-      lurus.config: "f728a277df6041bc"
+      lurus.encryption: required
+      lurus.behind: "nats-proxy-1 nats-proxy-2 nats-proxy-3"
+      lurus.config: "0b1e475d8aeb9c6b"
   nats-2:
     image: "nats:2.15.4-alpine"
     user: "1000:1000"
@@ -76,6 +84,12 @@ services:
     volumes:
       - "./config/nats-2/nats:/etc/nats:ro"
       - "nats-2-data:/var/tmp"
+      - type: bind
+        source: "./provided/tls.d/nats-2"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: nats-2
     networks:
       data: {}
@@ -116,7 +130,9 @@ services:
     labels:
       lurus.component: nats
       lurus.host: node-2
-      lurus.config: "c372bfc902b30ad5"
+      lurus.encryption: required
+      lurus.behind: "nats-proxy-1 nats-proxy-2 nats-proxy-3"
+      lurus.config: "2e1028813ac7851a"
   nats-3:
     image: "nats:2.15.4-alpine"
     user: "1000:1000"
@@ -134,6 +150,12 @@ services:
     volumes:
       - "./config/nats-3/nats:/etc/nats:ro"
       - "nats-3-data:/var/tmp"
+      - type: bind
+        source: "./provided/tls.d/nats-3"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: nats-3
     networks:
       data: {}
@@ -174,7 +196,9 @@ services:
     labels:
       lurus.component: nats
       lurus.host: node-3
-      lurus.config: "10a9ca72ba17ca57"
+      lurus.encryption: required
+      lurus.behind: "nats-proxy-1 nats-proxy-2 nats-proxy-3"
+      lurus.config: "313a6690ba876437"
   nats-exporter-1:
     image: "natsio/prometheus-nats-exporter:0.20.3"
     user: "1000:1000"
@@ -445,6 +469,12 @@ services:
       NATS_USER: app
     volumes:
       - "./config/nats-streams/nats:/etc/nats:ro"
+      - type: bind
+        source: "./provided/tls.d/nats-streams"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: nats-streams
     networks:
       data: {}
@@ -476,7 +506,7 @@ services:
     labels:
       lurus.component: nats
       lurus.host: node-1
-      lurus.config: "22c39b0bd91f6c58"
+      lurus.config: "6530e12cbd2acae3"
   nats-cluster_wait:
     image: "nats:2.15.4-alpine"
     pull_policy: never

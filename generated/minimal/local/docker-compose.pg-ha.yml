@@ -7,12 +7,12 @@ services:
       - etcd
       - "--name=etcd-1"
       - "--data-dir=/var/lib/etcd/data"
-      - "--listen-peer-urls=http://0.0.0.0:2380"
-      - "--initial-advertise-peer-urls=http://etcd-1:2380"
-      - "--listen-client-urls=http://0.0.0.0:2379"
-      - "--advertise-client-urls=http://etcd-1:2379"
+      - "--listen-peer-urls=https://0.0.0.0:2382"
+      - "--initial-advertise-peer-urls=https://etcd-1:2382"
+      - "--listen-client-urls=https://0.0.0.0:2379"
+      - "--advertise-client-urls=https://etcd-1:2379"
       - "--listen-metrics-urls=http://0.0.0.0:2381"
-      - "--initial-cluster=etcd-1=http://etcd-1:2380,etcd-2=http://etcd-2:2380,etcd-3=http://etcd-3:2380"
+      - "--initial-cluster=etcd-1=https://etcd-1:2382,etcd-2=https://etcd-2:2382,etcd-3=https://etcd-3:2382"
       - "--initial-cluster-state=new"
       - "--initial-cluster-token=minimal-etcd"
       - "--heartbeat-interval=100"
@@ -20,8 +20,26 @@ services:
       - "--auto-compaction-mode=periodic"
       - "--auto-compaction-retention=3600s"
       - "--quota-backend-bytes=2147483648"
+      - "--cert-file=/etc/cluster-tls/tls.crt"
+      - "--key-file=/etc/cluster-tls/tls.key"
+      - "--peer-cert-file=/etc/cluster-tls/tls.crt"
+      - "--peer-key-file=/etc/cluster-tls/tls.key"
+      - "--peer-trusted-ca-file=/etc/cluster-tls/ca.crt"
+      - "--peer-client-cert-auth"
+      - "--trusted-ca-file=/etc/cluster-tls/ca.crt"
+      - "--client-cert-auth"
+    environment:
+      ETCDCTL_CACERT: /etc/cluster-tls/ca.crt
+      ETCDCTL_CERT: /etc/cluster-tls/tls.crt
+      ETCDCTL_KEY: /etc/cluster-tls/tls.key
     volumes:
       - "etcd-1-data:/var/lib/etcd"
+      - type: bind
+        source: "./provided/tls.d/etcd-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: etcd-1
     networks:
       data: {}
@@ -29,7 +47,7 @@ services:
       test:
         - CMD
         - etcdctl
-        - "--endpoints=http://etcd-1:2379"
+        - "--endpoints=https://etcd-1:2379"
         - "--command-timeout=4s"
         - endpoint
         - health
@@ -55,18 +73,20 @@ services:
     labels:
       lurus.component: etcd
       lurus.host: node-1
+      lurus.encryption: required
+      lurus.client-auth: certificate
   etcd-2:
     image: "quay.io/coreos/etcd:v3.5.37"
     command:
       - etcd
       - "--name=etcd-2"
       - "--data-dir=/var/lib/etcd/data"
-      - "--listen-peer-urls=http://0.0.0.0:2380"
-      - "--initial-advertise-peer-urls=http://etcd-2:2380"
-      - "--listen-client-urls=http://0.0.0.0:2379"
-      - "--advertise-client-urls=http://etcd-2:2379"
+      - "--listen-peer-urls=https://0.0.0.0:2382"
+      - "--initial-advertise-peer-urls=https://etcd-2:2382"
+      - "--listen-client-urls=https://0.0.0.0:2379"
+      - "--advertise-client-urls=https://etcd-2:2379"
       - "--listen-metrics-urls=http://0.0.0.0:2381"
-      - "--initial-cluster=etcd-1=http://etcd-1:2380,etcd-2=http://etcd-2:2380,etcd-3=http://etcd-3:2380"
+      - "--initial-cluster=etcd-1=https://etcd-1:2382,etcd-2=https://etcd-2:2382,etcd-3=https://etcd-3:2382"
       - "--initial-cluster-state=new"
       - "--initial-cluster-token=minimal-etcd"
       - "--heartbeat-interval=100"
@@ -74,8 +94,26 @@ services:
       - "--auto-compaction-mode=periodic"
       - "--auto-compaction-retention=3600s"
       - "--quota-backend-bytes=2147483648"
+      - "--cert-file=/etc/cluster-tls/tls.crt"
+      - "--key-file=/etc/cluster-tls/tls.key"
+      - "--peer-cert-file=/etc/cluster-tls/tls.crt"
+      - "--peer-key-file=/etc/cluster-tls/tls.key"
+      - "--peer-trusted-ca-file=/etc/cluster-tls/ca.crt"
+      - "--peer-client-cert-auth"
+      - "--trusted-ca-file=/etc/cluster-tls/ca.crt"
+      - "--client-cert-auth"
+    environment:
+      ETCDCTL_CACERT: /etc/cluster-tls/ca.crt
+      ETCDCTL_CERT: /etc/cluster-tls/tls.crt
+      ETCDCTL_KEY: /etc/cluster-tls/tls.key
     volumes:
       - "etcd-2-data:/var/lib/etcd"
+      - type: bind
+        source: "./provided/tls.d/etcd-2"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: etcd-2
     networks:
       data: {}
@@ -83,7 +121,7 @@ services:
       test:
         - CMD
         - etcdctl
-        - "--endpoints=http://etcd-2:2379"
+        - "--endpoints=https://etcd-2:2379"
         - "--command-timeout=4s"
         - endpoint
         - health
@@ -109,18 +147,20 @@ services:
     labels:
       lurus.component: etcd
       lurus.host: node-2
+      lurus.encryption: required
+      lurus.client-auth: certificate
   etcd-3:
     image: "quay.io/coreos/etcd:v3.5.37"
     command:
       - etcd
       - "--name=etcd-3"
       - "--data-dir=/var/lib/etcd/data"
-      - "--listen-peer-urls=http://0.0.0.0:2380"
-      - "--initial-advertise-peer-urls=http://etcd-3:2380"
-      - "--listen-client-urls=http://0.0.0.0:2379"
-      - "--advertise-client-urls=http://etcd-3:2379"
+      - "--listen-peer-urls=https://0.0.0.0:2382"
+      - "--initial-advertise-peer-urls=https://etcd-3:2382"
+      - "--listen-client-urls=https://0.0.0.0:2379"
+      - "--advertise-client-urls=https://etcd-3:2379"
       - "--listen-metrics-urls=http://0.0.0.0:2381"
-      - "--initial-cluster=etcd-1=http://etcd-1:2380,etcd-2=http://etcd-2:2380,etcd-3=http://etcd-3:2380"
+      - "--initial-cluster=etcd-1=https://etcd-1:2382,etcd-2=https://etcd-2:2382,etcd-3=https://etcd-3:2382"
       - "--initial-cluster-state=new"
       - "--initial-cluster-token=minimal-etcd"
       - "--heartbeat-interval=100"
@@ -128,8 +168,26 @@ services:
       - "--auto-compaction-mode=periodic"
       - "--auto-compaction-retention=3600s"
       - "--quota-backend-bytes=2147483648"
+      - "--cert-file=/etc/cluster-tls/tls.crt"
+      - "--key-file=/etc/cluster-tls/tls.key"
+      - "--peer-cert-file=/etc/cluster-tls/tls.crt"
+      - "--peer-key-file=/etc/cluster-tls/tls.key"
+      - "--peer-trusted-ca-file=/etc/cluster-tls/ca.crt"
+      - "--peer-client-cert-auth"
+      - "--trusted-ca-file=/etc/cluster-tls/ca.crt"
+      - "--client-cert-auth"
+    environment:
+      ETCDCTL_CACERT: /etc/cluster-tls/ca.crt
+      ETCDCTL_CERT: /etc/cluster-tls/tls.crt
+      ETCDCTL_KEY: /etc/cluster-tls/tls.key
     volumes:
       - "etcd-3-data:/var/lib/etcd"
+      - type: bind
+        source: "./provided/tls.d/etcd-3"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: etcd-3
     networks:
       data: {}
@@ -137,7 +195,7 @@ services:
       test:
         - CMD
         - etcdctl
-        - "--endpoints=http://etcd-3:2379"
+        - "--endpoints=https://etcd-3:2379"
         - "--command-timeout=4s"
         - endpoint
         - health
@@ -163,6 +221,8 @@ services:
     labels:
       lurus.component: etcd
       lurus.host: node-3
+      lurus.encryption: required
+      lurus.client-auth: certificate
   haproxy-1:
     image: "haproxy:3.2.31-alpine"
     command:
@@ -176,6 +236,12 @@ services:
       SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
     volumes:
       - "./config/haproxy-1/haproxy:/etc/haproxy:ro"
+      - type: bind
+        source: "./provided/tls.d/haproxy-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: haproxy-1
     networks:
       data:
@@ -219,7 +285,7 @@ services:
     labels:
       lurus.component: haproxy
       lurus.host: node-1
-      lurus.config: "cfda579876efa8d6"
+      lurus.config: "b68a53a5037ebcce"
   haproxy-2:
     image: "haproxy:3.2.31-alpine"
     command:
@@ -233,6 +299,12 @@ services:
       SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
     volumes:
       - "./config/haproxy-2/haproxy:/etc/haproxy:ro"
+      - type: bind
+        source: "./provided/tls.d/haproxy-2"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: haproxy-2
     networks:
       data:
@@ -276,7 +348,7 @@ services:
     labels:
       lurus.component: haproxy
       lurus.host: node-2
-      lurus.config: "cfda579876efa8d6"
+      lurus.config: "b68a53a5037ebcce"
   haproxy-3:
     image: "haproxy:3.2.31-alpine"
     command:
@@ -290,6 +362,12 @@ services:
       SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
     volumes:
       - "./config/haproxy-3/haproxy:/etc/haproxy:ro"
+      - type: bind
+        source: "./provided/tls.d/haproxy-3"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: haproxy-3
     networks:
       data:
@@ -333,7 +411,7 @@ services:
     labels:
       lurus.component: haproxy
       lurus.host: node-3
-      lurus.config: "cfda579876efa8d6"
+      lurus.config: "b68a53a5037ebcce"
   pg-1:
     image: "ghcr.io/lurus/patroni:4.1.6-pg16-backrest2.60.1"
     build:
@@ -349,12 +427,17 @@ services:
       - sh
       - /etc/pgbackrest/start.sh
       - sh
+      - /etc/patroni/tls.sh
+      - sh
       - /etc/patroni/start.sh
       - patroni
       - /etc/patroni/patroni.yml
     environment:
+      CURL_CA_BUNDLE: /etc/cluster-tls/ca.crt
       LINK_ADDRESS: pg-1
       LINK_SECRET: "${BACKUPS_LINK:?run sh generated/minimal/local/secrets.sh}"
+      PATRONI_ETCD3_CERT: /etc/cluster-tls/tls.crt
+      PATRONI_ETCD3_KEY: /etc/cluster-tls/tls.key
       PATRONI_REPLICATION_PASSWORD: "${PG_REPLICATION_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
       PATRONI_RESTAPI_PASSWORD: "${PG_REST_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
       PATRONI_REWIND_PASSWORD: "${PG_REWIND_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
@@ -371,6 +454,12 @@ services:
       - "./config/pg-1/pgbackrest:/mnt/config/etc/pgbackrest:ro"
       - "./lib/pgbackrest:/mnt/lib/etc/pgbackrest:ro"
       - "pg-1-data:/var/lib/postgresql/data"
+      - type: bind
+        source: "./provided/tls.d/pg-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: pg-1
     networks:
       data: {}
@@ -379,7 +468,7 @@ services:
         - CMD
         - sh
         - "-c"
-        - "curl -fsS -o /dev/null --max-time 4 http://pg-1:8008/liveness && ! find /var/lib/postgresql/data/pgdata/postmaster.pid -mmin +2 -exec sed -n 's/^starting.*/PostgreSQL is still starting up, and refuses every client/p' {} + 2>/dev/null | grep . >&2"
+        - "curl -fsS -o /dev/null --max-time 4 https://pg-1:8008/liveness && ! find /var/lib/postgresql/data/pgdata/postmaster.pid -mmin +2 -exec sed -n 's/^starting.*/PostgreSQL is still starting up, and refuses every client/p' {} + 2>/dev/null | grep . >&2"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -409,7 +498,9 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-1
-      lurus.config: "5546ae459bf47b47"
+      lurus.encryption: required
+      lurus.behind: "haproxy-1 haproxy-2 haproxy-3"
+      lurus.config: "4ac8b45bac11a6de"
   pg-2:
     image: "ghcr.io/lurus/patroni:4.1.6-pg16-backrest2.60.1"
     pull_policy: never
@@ -423,12 +514,17 @@ services:
       - sh
       - /etc/pgbackrest/start.sh
       - sh
+      - /etc/patroni/tls.sh
+      - sh
       - /etc/patroni/start.sh
       - patroni
       - /etc/patroni/patroni.yml
     environment:
+      CURL_CA_BUNDLE: /etc/cluster-tls/ca.crt
       LINK_ADDRESS: pg-2
       LINK_SECRET: "${BACKUPS_LINK:?run sh generated/minimal/local/secrets.sh}"
+      PATRONI_ETCD3_CERT: /etc/cluster-tls/tls.crt
+      PATRONI_ETCD3_KEY: /etc/cluster-tls/tls.key
       PATRONI_REPLICATION_PASSWORD: "${PG_REPLICATION_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
       PATRONI_RESTAPI_PASSWORD: "${PG_REST_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
       PATRONI_REWIND_PASSWORD: "${PG_REWIND_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
@@ -445,6 +541,12 @@ services:
       - "./config/pg-2/pgbackrest:/mnt/config/etc/pgbackrest:ro"
       - "./lib/pgbackrest:/mnt/lib/etc/pgbackrest:ro"
       - "pg-2-data:/var/lib/postgresql/data"
+      - type: bind
+        source: "./provided/tls.d/pg-2"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: pg-2
     networks:
       data: {}
@@ -453,7 +555,7 @@ services:
         - CMD
         - sh
         - "-c"
-        - "curl -fsS -o /dev/null --max-time 4 http://pg-2:8008/liveness && ! find /var/lib/postgresql/data/pgdata/postmaster.pid -mmin +2 -exec sed -n 's/^starting.*/PostgreSQL is still starting up, and refuses every client/p' {} + 2>/dev/null | grep . >&2"
+        - "curl -fsS -o /dev/null --max-time 4 https://pg-2:8008/liveness && ! find /var/lib/postgresql/data/pgdata/postmaster.pid -mmin +2 -exec sed -n 's/^starting.*/PostgreSQL is still starting up, and refuses every client/p' {} + 2>/dev/null | grep . >&2"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -483,7 +585,9 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-2
-      lurus.config: "f05b4909794796e5"
+      lurus.encryption: required
+      lurus.behind: "haproxy-1 haproxy-2 haproxy-3"
+      lurus.config: "0a2e48276931d233"
   pg-3:
     image: "ghcr.io/lurus/patroni:4.1.6-pg16-backrest2.60.1"
     pull_policy: never
@@ -497,12 +601,17 @@ services:
       - sh
       - /etc/pgbackrest/start.sh
       - sh
+      - /etc/patroni/tls.sh
+      - sh
       - /etc/patroni/start.sh
       - patroni
       - /etc/patroni/patroni.yml
     environment:
+      CURL_CA_BUNDLE: /etc/cluster-tls/ca.crt
       LINK_ADDRESS: pg-3
       LINK_SECRET: "${BACKUPS_LINK:?run sh generated/minimal/local/secrets.sh}"
+      PATRONI_ETCD3_CERT: /etc/cluster-tls/tls.crt
+      PATRONI_ETCD3_KEY: /etc/cluster-tls/tls.key
       PATRONI_REPLICATION_PASSWORD: "${PG_REPLICATION_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
       PATRONI_RESTAPI_PASSWORD: "${PG_REST_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
       PATRONI_REWIND_PASSWORD: "${PG_REWIND_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
@@ -519,6 +628,12 @@ services:
       - "./config/pg-3/pgbackrest:/mnt/config/etc/pgbackrest:ro"
       - "./lib/pgbackrest:/mnt/lib/etc/pgbackrest:ro"
       - "pg-3-data:/var/lib/postgresql/data"
+      - type: bind
+        source: "./provided/tls.d/pg-3"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: pg-3
     networks:
       data: {}
@@ -527,7 +642,7 @@ services:
         - CMD
         - sh
         - "-c"
-        - "curl -fsS -o /dev/null --max-time 4 http://pg-3:8008/liveness && ! find /var/lib/postgresql/data/pgdata/postmaster.pid -mmin +2 -exec sed -n 's/^starting.*/PostgreSQL is still starting up, and refuses every client/p' {} + 2>/dev/null | grep . >&2"
+        - "curl -fsS -o /dev/null --max-time 4 https://pg-3:8008/liveness && ! find /var/lib/postgresql/data/pgdata/postmaster.pid -mmin +2 -exec sed -n 's/^starting.*/PostgreSQL is still starting up, and refuses every client/p' {} + 2>/dev/null | grep . >&2"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -557,17 +672,25 @@ services:
     labels:
       lurus.component: pg
       lurus.host: node-3
-      lurus.config: "09b76883d2f374e5"
+      lurus.encryption: required
+      lurus.behind: "haproxy-1 haproxy-2 haproxy-3"
+      lurus.config: "174c06f10ed19bea"
   pg-exporter-1:
     image: "quay.io/prometheuscommunity/postgres-exporter:v0.20.1"
     command:
       - "--web.listen-address=0.0.0.0:9187"
       - "--extend.query-path=/etc/postgres-exporter/queries.yml"
     environment:
-      DATA_SOURCE_NAME: "postgresql://monitor@pg-1:5432/postgres?sslmode=disable"
+      DATA_SOURCE_NAME: "postgresql://monitor@pg-1:5432/postgres?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       PGPASSWORD: "${PG_MONITOR_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
     volumes:
       - "./config/pg-exporter-1/postgres-exporter:/etc/postgres-exporter:ro"
+      - type: bind
+        source: "./provided/tls.d/pg-exporter-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: pg-exporter-1
     networks:
       data: {}
@@ -610,10 +733,16 @@ services:
       - "--web.listen-address=0.0.0.0:9187"
       - "--extend.query-path=/etc/postgres-exporter/queries.yml"
     environment:
-      DATA_SOURCE_NAME: "postgresql://monitor@pg-2:5432/postgres?sslmode=disable"
+      DATA_SOURCE_NAME: "postgresql://monitor@pg-2:5432/postgres?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       PGPASSWORD: "${PG_MONITOR_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
     volumes:
       - "./config/pg-exporter-2/postgres-exporter:/etc/postgres-exporter:ro"
+      - type: bind
+        source: "./provided/tls.d/pg-exporter-2"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: pg-exporter-2
     networks:
       data: {}
@@ -656,10 +785,16 @@ services:
       - "--web.listen-address=0.0.0.0:9187"
       - "--extend.query-path=/etc/postgres-exporter/queries.yml"
     environment:
-      DATA_SOURCE_NAME: "postgresql://monitor@pg-3:5432/postgres?sslmode=disable"
+      DATA_SOURCE_NAME: "postgresql://monitor@pg-3:5432/postgres?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       PGPASSWORD: "${PG_MONITOR_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
     volumes:
       - "./config/pg-exporter-3/postgres-exporter:/etc/postgres-exporter:ro"
+      - type: bind
+        source: "./provided/tls.d/pg-exporter-3"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: pg-exporter-3
     networks:
       data: {}
@@ -708,6 +843,12 @@ services:
       SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
     volumes:
       - "./config/pgbouncer-1/pgbouncer:/etc/pgbouncer:ro"
+      - type: bind
+        source: "./provided/tls.d/pgbouncer-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: pgbouncer-1
     networks:
       data: {}
@@ -748,7 +889,8 @@ services:
     labels:
       lurus.component: pgbouncer
       lurus.host: node-1
-      lurus.config: "5f24fdf214fb8d81"
+      lurus.encryption: required
+      lurus.config: "d6b411a73ef3c639"
   pgbouncer-2:
     image: "edoburu/pgbouncer:v1.26.1-p0"
     command:
@@ -761,6 +903,12 @@ services:
       SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
     volumes:
       - "./config/pgbouncer-2/pgbouncer:/etc/pgbouncer:ro"
+      - type: bind
+        source: "./provided/tls.d/pgbouncer-2"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: pgbouncer-2
     networks:
       data: {}
@@ -801,7 +949,8 @@ services:
     labels:
       lurus.component: pgbouncer
       lurus.host: node-2
-      lurus.config: "0c175da649793944"
+      lurus.encryption: required
+      lurus.config: "a358f0581a14f424"
   pgbouncer-3:
     image: "edoburu/pgbouncer:v1.26.1-p0"
     command:
@@ -814,6 +963,12 @@ services:
       SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
     volumes:
       - "./config/pgbouncer-3/pgbouncer:/etc/pgbouncer:ro"
+      - type: bind
+        source: "./provided/tls.d/pgbouncer-3"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: pgbouncer-3
     networks:
       data: {}
@@ -854,14 +1009,22 @@ services:
     labels:
       lurus.component: pgbouncer
       lurus.host: node-3
-      lurus.config: "82b1a22e2202f15a"
+      lurus.encryption: required
+      lurus.config: "6c553033d4ca14c6"
   pgbouncer-exporter-1:
     image: "prometheuscommunity/pgbouncer-exporter:v0.10.2"
     command:
-      - "--pgBouncer.connectionString=postgres://stats@pgbouncer-1:6432/pgbouncer?sslmode=disable"
+      - "--pgBouncer.connectionString=postgres://stats@pgbouncer-1:6432/pgbouncer?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       - "--web.listen-address=0.0.0.0:9127"
     environment:
       PGPASSWORD: "${PGBOUNCER_STATS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+    volumes:
+      - type: bind
+        source: "./provided/tls.d/pgbouncer-exporter-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: pgbouncer-exporter-1
     networks:
       data: {}
@@ -886,10 +1049,17 @@ services:
   pgbouncer-exporter-2:
     image: "prometheuscommunity/pgbouncer-exporter:v0.10.2"
     command:
-      - "--pgBouncer.connectionString=postgres://stats@pgbouncer-2:6432/pgbouncer?sslmode=disable"
+      - "--pgBouncer.connectionString=postgres://stats@pgbouncer-2:6432/pgbouncer?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       - "--web.listen-address=0.0.0.0:9127"
     environment:
       PGPASSWORD: "${PGBOUNCER_STATS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+    volumes:
+      - type: bind
+        source: "./provided/tls.d/pgbouncer-exporter-2"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: pgbouncer-exporter-2
     networks:
       data: {}
@@ -914,10 +1084,17 @@ services:
   pgbouncer-exporter-3:
     image: "prometheuscommunity/pgbouncer-exporter:v0.10.2"
     command:
-      - "--pgBouncer.connectionString=postgres://stats@pgbouncer-3:6432/pgbouncer?sslmode=disable"
+      - "--pgBouncer.connectionString=postgres://stats@pgbouncer-3:6432/pgbouncer?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       - "--web.listen-address=0.0.0.0:9127"
     environment:
       PGPASSWORD: "${PGBOUNCER_STATS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
+    volumes:
+      - type: bind
+        source: "./provided/tls.d/pgbouncer-exporter-3"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: pgbouncer-exporter-3
     networks:
       data: {}
@@ -946,6 +1123,12 @@ services:
       SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
     volumes:
       - "./config/haproxy-1/haproxy:/etc/haproxy:ro"
+      - type: bind
+        source: "./provided/tls.d/haproxy-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     networks:
       - data
     init: true
@@ -989,8 +1172,11 @@ services:
     pull_policy: never
     user: postgres
     environment:
+      CURL_CA_BUNDLE: /etc/cluster-tls/ca.crt
       LINK_ADDRESS: pg-1
       LINK_SECRET: "${BACKUPS_LINK:?run sh generated/minimal/local/secrets.sh}"
+      PATRONI_ETCD3_CERT: /etc/cluster-tls/tls.crt
+      PATRONI_ETCD3_KEY: /etc/cluster-tls/tls.key
       PATRONI_REPLICATION_PASSWORD: "${PG_REPLICATION_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
       PATRONI_RESTAPI_PASSWORD: "${PG_REST_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
       PATRONI_REWIND_PASSWORD: "${PG_REWIND_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
@@ -1006,6 +1192,12 @@ services:
       - "./lib/patroni:/mnt/lib/etc/patroni:ro"
       - "./config/pg-1/pgbackrest:/mnt/config/etc/pgbackrest:ro"
       - "./lib/pgbackrest:/mnt/lib/etc/pgbackrest:ro"
+      - type: bind
+        source: "./provided/tls.d/pg-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     networks:
       - data
     init: true
@@ -1046,9 +1238,9 @@ services:
                 sleep 2
             done
         }
-        serves pg-1 sh -c "curl -fs -m 4 -o /dev/null \$$0/primary || curl -fsS -m 4 \$$0/replica | grep -q 'replication_state[^a-z]*streaming'" http://pg-1:8008
-        serves pg-2 sh -c "curl -fs -m 4 -o /dev/null \$$0/primary || curl -fsS -m 4 \$$0/replica | grep -q 'replication_state[^a-z]*streaming'" http://pg-2:8008
-        serves pg-3 sh -c "curl -fs -m 4 -o /dev/null \$$0/primary || curl -fsS -m 4 \$$0/replica | grep -q 'replication_state[^a-z]*streaming'" http://pg-3:8008
+        serves pg-1 sh -c "curl -fs -m 4 -o /dev/null \$$0/primary || curl -fsS -m 4 \$$0/replica | grep -q 'replication_state[^a-z]*streaming'" https://pg-1:8008
+        serves pg-2 sh -c "curl -fs -m 4 -o /dev/null \$$0/primary || curl -fsS -m 4 \$$0/replica | grep -q 'replication_state[^a-z]*streaming'" https://pg-2:8008
+        serves pg-3 sh -c "curl -fs -m 4 -o /dev/null \$$0/primary || curl -fsS -m 4 \$$0/replica | grep -q 'replication_state[^a-z]*streaming'" https://pg-3:8008
   pg-ha_wait:
     image: "haproxy:3.2.31-alpine"
     pull_policy: never

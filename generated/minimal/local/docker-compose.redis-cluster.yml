@@ -13,19 +13,28 @@ services:
     volumes:
       - "./config/redis-1/redis:/etc/redis:ro"
       - "redis-1-data:/data"
+      - type: bind
+        source: "./provided/tls.d/redis-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: redis-1
     networks:
       data:
         ipv4_address: "10.0.1.213"
     ports:
-      - "127.0.0.1:${LOCAL_PORT_7001:-7001}:7001"
+      - "127.0.0.1:${LOCAL_PORT_7501:-7501}:7501"
     healthcheck:
       test:
         - CMD
         - redis-cli
+        - "--tls"
+        - "--cacert"
+        - /etc/cluster-tls/ca.crt
         - "-e"
         - "-p"
-        - "7001"
+        - "7501"
         - ping
       interval: "10s"
       timeout: "3s"
@@ -38,7 +47,7 @@ services:
     security_opt:
       - "no-new-privileges:true"
     stop_grace_period: "60s"
-    mem_limit: "1216m"
+    mem_limit: "1280m"
     ulimits:
       nofile: 10240
     logging:
@@ -49,7 +58,8 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-1
-      lurus.config: "761e2744d362c738"
+      lurus.encryption: required
+      lurus.config: "eb2d893a7f19b3ce"
   redis-2:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -62,19 +72,28 @@ services:
     volumes:
       - "./config/redis-2/redis:/etc/redis:ro"
       - "redis-2-data:/data"
+      - type: bind
+        source: "./provided/tls.d/redis-2"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: redis-2
     networks:
       data:
         ipv4_address: "10.0.1.254"
     ports:
-      - "127.0.0.1:${LOCAL_PORT_7002:-7002}:7002"
+      - "127.0.0.1:${LOCAL_PORT_7502:-7502}:7502"
     healthcheck:
       test:
         - CMD
         - redis-cli
+        - "--tls"
+        - "--cacert"
+        - /etc/cluster-tls/ca.crt
         - "-e"
         - "-p"
-        - "7002"
+        - "7502"
         - ping
       interval: "10s"
       timeout: "3s"
@@ -87,7 +106,7 @@ services:
     security_opt:
       - "no-new-privileges:true"
     stop_grace_period: "60s"
-    mem_limit: "1216m"
+    mem_limit: "1280m"
     ulimits:
       nofile: 10240
     logging:
@@ -98,7 +117,8 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-2
-      lurus.config: "3ab2767ed15d26b9"
+      lurus.encryption: required
+      lurus.config: "c68c02267e98f4b3"
   redis-3:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -111,19 +131,28 @@ services:
     volumes:
       - "./config/redis-3/redis:/etc/redis:ro"
       - "redis-3-data:/data"
+      - type: bind
+        source: "./provided/tls.d/redis-3"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: redis-3
     networks:
       data:
         ipv4_address: "10.0.1.168"
     ports:
-      - "127.0.0.1:${LOCAL_PORT_7003:-7003}:7003"
+      - "127.0.0.1:${LOCAL_PORT_7503:-7503}:7503"
     healthcheck:
       test:
         - CMD
         - redis-cli
+        - "--tls"
+        - "--cacert"
+        - /etc/cluster-tls/ca.crt
         - "-e"
         - "-p"
-        - "7003"
+        - "7503"
         - ping
       interval: "10s"
       timeout: "3s"
@@ -136,7 +165,7 @@ services:
     security_opt:
       - "no-new-privileges:true"
     stop_grace_period: "60s"
-    mem_limit: "1216m"
+    mem_limit: "1280m"
     ulimits:
       nofile: 10240
     logging:
@@ -147,7 +176,8 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-3
-      lurus.config: "f23ef724eb93df0c"
+      lurus.encryption: required
+      lurus.config: "a0292af7c5f5bb38"
   redis-4:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -160,19 +190,28 @@ services:
     volumes:
       - "./config/redis-4/redis:/etc/redis:ro"
       - "redis-4-data:/data"
+      - type: bind
+        source: "./provided/tls.d/redis-4"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: redis-4
     networks:
       data:
         ipv4_address: "10.0.1.135"
     ports:
-      - "127.0.0.1:${LOCAL_PORT_7004:-7004}:7004"
+      - "127.0.0.1:${LOCAL_PORT_7504:-7504}:7504"
     healthcheck:
       test:
         - CMD
         - redis-cli
+        - "--tls"
+        - "--cacert"
+        - /etc/cluster-tls/ca.crt
         - "-e"
         - "-p"
-        - "7004"
+        - "7504"
         - ping
       interval: "10s"
       timeout: "3s"
@@ -185,7 +224,7 @@ services:
     security_opt:
       - "no-new-privileges:true"
     stop_grace_period: "60s"
-    mem_limit: "1216m"
+    mem_limit: "1280m"
     ulimits:
       nofile: 10240
     logging:
@@ -196,7 +235,8 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-3
-      lurus.config: "05225af22f4815d8"
+      lurus.encryption: required
+      lurus.config: "f9fccca9856ca7ab"
   redis-5:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -209,19 +249,28 @@ services:
     volumes:
       - "./config/redis-5/redis:/etc/redis:ro"
       - "redis-5-data:/data"
+      - type: bind
+        source: "./provided/tls.d/redis-5"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: redis-5
     networks:
       data:
         ipv4_address: "10.0.1.176"
     ports:
-      - "127.0.0.1:${LOCAL_PORT_7005:-7005}:7005"
+      - "127.0.0.1:${LOCAL_PORT_7505:-7505}:7505"
     healthcheck:
       test:
         - CMD
         - redis-cli
+        - "--tls"
+        - "--cacert"
+        - /etc/cluster-tls/ca.crt
         - "-e"
         - "-p"
-        - "7005"
+        - "7505"
         - ping
       interval: "10s"
       timeout: "3s"
@@ -234,7 +283,7 @@ services:
     security_opt:
       - "no-new-privileges:true"
     stop_grace_period: "60s"
-    mem_limit: "1216m"
+    mem_limit: "1280m"
     ulimits:
       nofile: 10240
     logging:
@@ -245,7 +294,8 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-1
-      lurus.config: "935c3f0ac2268d35"
+      lurus.encryption: required
+      lurus.config: "d39d19d25514d1a3"
   redis-6:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -258,19 +308,28 @@ services:
     volumes:
       - "./config/redis-6/redis:/etc/redis:ro"
       - "redis-6-data:/data"
+      - type: bind
+        source: "./provided/tls.d/redis-6"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: redis-6
     networks:
       data:
         ipv4_address: "10.0.1.217"
     ports:
-      - "127.0.0.1:${LOCAL_PORT_7006:-7006}:7006"
+      - "127.0.0.1:${LOCAL_PORT_7506:-7506}:7506"
     healthcheck:
       test:
         - CMD
         - redis-cli
+        - "--tls"
+        - "--cacert"
+        - /etc/cluster-tls/ca.crt
         - "-e"
         - "-p"
-        - "7006"
+        - "7506"
         - ping
       interval: "10s"
       timeout: "3s"
@@ -283,7 +342,7 @@ services:
     security_opt:
       - "no-new-privileges:true"
     stop_grace_period: "60s"
-    mem_limit: "1216m"
+    mem_limit: "1280m"
     ulimits:
       nofile: 10240
     logging:
@@ -294,15 +353,24 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-2
-      lurus.config: "712e072578480506"
+      lurus.encryption: required
+      lurus.config: "40c4d9f7a7554af2"
   redis-exporter-1:
     image: "oliver006/redis_exporter:v1.97.0-alpine"
     command:
       - "--web.listen-address=0.0.0.0:9121"
       - "--redis.user=metrics"
       - "--config-command=-"
+      - "--tls-ca-cert-file=/etc/cluster-tls/ca.crt"
     environment:
       REDIS_PASSWORD: none
+    volumes:
+      - type: bind
+        source: "./provided/tls.d/redis-exporter-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: redis-exporter-1
     networks:
       data: {}
@@ -330,8 +398,16 @@ services:
       - "--web.listen-address=0.0.0.0:9121"
       - "--redis.user=metrics"
       - "--config-command=-"
+      - "--tls-ca-cert-file=/etc/cluster-tls/ca.crt"
     environment:
       REDIS_PASSWORD: none
+    volumes:
+      - type: bind
+        source: "./provided/tls.d/redis-exporter-2"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: redis-exporter-2
     networks:
       data: {}
@@ -359,8 +435,16 @@ services:
       - "--web.listen-address=0.0.0.0:9121"
       - "--redis.user=metrics"
       - "--config-command=-"
+      - "--tls-ca-cert-file=/etc/cluster-tls/ca.crt"
     environment:
       REDIS_PASSWORD: none
+    volumes:
+      - type: bind
+        source: "./provided/tls.d/redis-exporter-3"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: redis-exporter-3
     networks:
       data: {}
@@ -392,6 +476,12 @@ services:
       REDISCLI_AUTH: "${REDIS_PASSWORD:?run sh generated/minimal/local/secrets.sh}"
     volumes:
       - "./config/redis-form/redis:/etc/redis:ro"
+      - type: bind
+        source: "./provided/tls.d/redis-form"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: redis-form
     networks:
       data: {}
@@ -429,7 +519,7 @@ services:
     labels:
       lurus.component: redis
       lurus.host: node-1
-      lurus.config: "86e4747ba9cf40c8"
+      lurus.config: "4f4efccef5b3cb70"
   redis-cluster_wait:
     image: "redis:7.2.17-alpine"
     pull_policy: never

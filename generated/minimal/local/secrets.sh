@@ -300,7 +300,7 @@ unchanged PG_SWITCHOVER_PASSWORD
 unchanged PG_USER_PROVIDER_PASSWORD
 unchanged PGBOUNCER_LOOKUP_PASSWORD
 unchanged REDIS_PASSWORD
-ports 80 180 280 443 543 643 3001 4222 4223 4322 4323 4422 4423 5000 5001 5100 5101 5200 5201 6432 6532 6632 7001 7002 7003 7004 7005 7006 8123 8404 8405 8500 8504 8505 8600 8604 8605 8700 9090 9091 9093 9190 9193 9293
+ports 80 180 280 443 543 643 3001 4222 4223 4322 4323 4422 4423 5000 5001 5100 5101 5200 5201 6432 6532 6632 7501 7502 7503 7504 7505 7506 8404 8405 8443 8501 8504 8505 8601 8604 8605 8701 9090 9091 9093 9190 9193 9293
 put 600 "$work/store" "$store"
 put 600 "$work/copy" .env
 
@@ -308,6 +308,74 @@ authority
 server alertmanager-1 IP:10.0.2.171,DNS:10.0.2.171,IP:127.0.0.1,DNS:127.0.0.1,DNS:alertmanager-1,DNS:gossip.alertmanager
 server alertmanager-2 IP:10.0.2.212,DNS:10.0.2.212,IP:127.0.0.1,DNS:127.0.0.1,DNS:alertmanager-2,DNS:gossip.alertmanager
 server alertmanager-3 IP:10.0.2.253,DNS:10.0.2.253,IP:127.0.0.1,DNS:127.0.0.1,DNS:alertmanager-3,DNS:gossip.alertmanager
+client backups-nats
+client backups-nats-try
+client backups-redis
+client backups-redis-try
+client billing-1
+client billing-2
+client billing-3
+server clickhouse-1 IP:10.0.2.209,DNS:10.0.2.209,IP:127.0.0.1,DNS:127.0.0.1,DNS:clickhouse-1
+client clickhouse-schema
+server consul-1 IP:10.0.1.151,DNS:10.0.1.151,IP:127.0.0.1,DNS:127.0.0.1,DNS:consul-1,DNS:server.dc1.consul
+server consul-2 IP:10.0.1.237,DNS:10.0.1.237,IP:127.0.0.1,DNS:127.0.0.1,DNS:consul-2,DNS:server.dc1.consul
+server consul-3 IP:10.0.1.196,DNS:10.0.1.196,IP:127.0.0.1,DNS:127.0.0.1,DNS:consul-3,DNS:server.dc1.consul
+server etcd-1 DNS:etcd-1
+server etcd-2 DNS:etcd-2
+server etcd-3 DNS:etcd-3
+client gateway-1
+client gateway-2
+client gateway-3
+client gateway-4
+client gateway-5
+client gateway-6
+client haproxy-1
+client haproxy-2
+client haproxy-3
+client log-1
+client log-2
+client log-3
+server nats-1 IP:127.0.0.1,DNS:127.0.0.1,DNS:nats-1,DNS:nats-proxy-1,DNS:nats-proxy-2,DNS:nats-proxy-3
+server nats-2 IP:127.0.0.1,DNS:127.0.0.1,DNS:nats-2,DNS:nats-proxy-1,DNS:nats-proxy-2,DNS:nats-proxy-3
+server nats-3 IP:127.0.0.1,DNS:127.0.0.1,DNS:nats-3,DNS:nats-proxy-1,DNS:nats-proxy-2,DNS:nats-proxy-3
+client nats-streams
+client new-api-1
+client new-api-2
+client new-api-3
+client node-exporter-node-1
+client node-exporter-node-2
+client node-exporter-node-3
+server pg-1 IP:10.0.1.139,DNS:10.0.1.139,IP:10.0.1.143,DNS:10.0.1.143,IP:10.0.1.184,DNS:10.0.1.184,IP:127.0.0.1,DNS:127.0.0.1,DNS:haproxy-1,DNS:haproxy-2,DNS:haproxy-3,DNS:pg,DNS:pg-1
+server pg-2 IP:10.0.1.139,DNS:10.0.1.139,IP:10.0.1.143,DNS:10.0.1.143,IP:10.0.1.184,DNS:10.0.1.184,IP:127.0.0.1,DNS:127.0.0.1,DNS:haproxy-1,DNS:haproxy-2,DNS:haproxy-3,DNS:pg,DNS:pg-2
+server pg-3 IP:10.0.1.139,DNS:10.0.1.139,IP:10.0.1.143,DNS:10.0.1.143,IP:10.0.1.184,DNS:10.0.1.184,IP:127.0.0.1,DNS:127.0.0.1,DNS:haproxy-1,DNS:haproxy-2,DNS:haproxy-3,DNS:pg,DNS:pg-3
+client pg-exporter-1
+client pg-exporter-2
+client pg-exporter-3
+server pgbouncer-1 IP:127.0.0.1,DNS:127.0.0.1,DNS:pgbouncer-1
+server pgbouncer-2 IP:127.0.0.1,DNS:127.0.0.1,DNS:pgbouncer-2
+server pgbouncer-3 IP:127.0.0.1,DNS:127.0.0.1,DNS:pgbouncer-3
+client pgbouncer-exporter-1
+client pgbouncer-exporter-2
+client pgbouncer-exporter-3
+client prometheus-1
+client prometheus-2
+client provider-1
+client provider-2
+client provider-3
+server redis-1 IP:10.0.1.213,DNS:10.0.1.213,IP:127.0.0.1,DNS:127.0.0.1,DNS:redis,DNS:redis-1
+server redis-2 IP:10.0.1.254,DNS:10.0.1.254,IP:127.0.0.1,DNS:127.0.0.1,DNS:redis,DNS:redis-2
+server redis-3 IP:10.0.1.168,DNS:10.0.1.168,IP:127.0.0.1,DNS:127.0.0.1,DNS:redis,DNS:redis-3
+server redis-4 IP:10.0.1.135,DNS:10.0.1.135,IP:127.0.0.1,DNS:127.0.0.1,DNS:redis,DNS:redis-4
+server redis-5 IP:10.0.1.176,DNS:10.0.1.176,IP:127.0.0.1,DNS:127.0.0.1,DNS:redis,DNS:redis-5
+server redis-6 IP:10.0.1.217,DNS:10.0.1.217,IP:127.0.0.1,DNS:127.0.0.1,DNS:redis,DNS:redis-6
+client redis-exporter-1
+client redis-exporter-2
+client redis-exporter-3
+client redis-form
+client sync-1
+metrics node-exporter-node-1
+metrics node-exporter-node-2
+metrics node-exporter-node-3
 website lurus-cn 'DNS:*.lurus.cn' '*.lurus.cn'
 
 [ -z "$missing" ] || fail "these secrets come from third parties:$missing

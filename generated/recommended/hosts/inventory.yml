@@ -80,6 +80,7 @@ all:
         - chrony
         - curl
         - nftables
+        - openssl
       lurus_units:
         - chrony
         - nftables
@@ -91,6 +92,7 @@ all:
         - chrony
         - curl
         - nftables
+        - openssl
       lurus_units:
         - chrony
         - nftables
@@ -102,6 +104,7 @@ all:
         - chrony
         - curl
         - nftables
+        - openssl
       lurus_units:
         - chrony
         - nftables
@@ -113,6 +116,7 @@ all:
         - chrony
         - curl
         - nftables
+        - openssl
       lurus_units:
         - chrony
         - nftables
@@ -124,6 +128,7 @@ all:
         - chrony
         - curl
         - nftables
+        - openssl
       lurus_units:
         - chrony
         - nftables
@@ -135,6 +140,7 @@ all:
         - chrony
         - curl
         - nftables
+        - openssl
       lurus_units:
         - chrony
         - nftables
@@ -146,6 +152,7 @@ all:
         - chrony
         - curl
         - nftables
+        - openssl
       lurus_units:
         - chrony
         - nftables
@@ -157,6 +164,7 @@ all:
         - chrony
         - curl
         - nftables
+        - openssl
       lurus_units:
         - chrony
         - nftables
@@ -168,6 +176,7 @@ all:
         - chrony
         - curl
         - nftables
+        - openssl
       lurus_units:
         - chrony
         - nftables
@@ -179,6 +188,7 @@ all:
         - chrony
         - curl
         - nftables
+        - openssl
       lurus_units:
         - chrony
         - nftables
@@ -190,6 +200,7 @@ all:
         - chrony
         - curl
         - nftables
+        - openssl
       lurus_units:
         - chrony
         - nftables
@@ -201,6 +212,7 @@ all:
         - chrony
         - curl
         - nftables
+        - openssl
       lurus_units:
         - chrony
         - nftables

@@ -147,10 +147,10 @@ check() {
 check recommended lurus-recommended << END
 port 9093 tcp alertmanager-1
 port 9193 tcp alertmanager-2
-port 8123 tcp clickhouse-1
-port 8500 tcp consul-1
-port 8600 tcp consul-2
-port 8700 tcp consul-3
+port 8443 tcp clickhouse-1
+port 8501 tcp consul-1
+port 8601 tcp consul-2
+port 8701 tcp consul-3
 port 9091 tcp federation-1
 port 3001 tcp grafana-1
 port 5000 tcp haproxy-1
@@ -182,12 +182,12 @@ port 6532 tcp pgbouncer-2
 port 6632 tcp pgbouncer-3
 port 9090 tcp prometheus-1
 port 9190 tcp prometheus-2
-port 7001 tcp redis-1
-port 7002 tcp redis-2
-port 7003 tcp redis-3
-port 7004 tcp redis-4
-port 7005 tcp redis-5
-port 7006 tcp redis-6
+port 7501 tcp redis-1
+port 7502 tcp redis-2
+port 7503 tcp redis-3
+port 7504 tcp redis-4
+port 7505 tcp redis-5
+port 7506 tcp redis-6
 subnet app 10.0.0.0/24 production
 subnet data 10.0.1.0/24 production
 subnet monitoring 10.0.2.0/24 production

@@ -8,15 +8,21 @@ services:
       - sh
       - /app/placeholder.sh
     environment:
-      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-proxy-1:4223"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-1:5000/lurus_billing?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-1:5001/lurus_billing?sslmode=disable"
+      NATS_URL: "tls://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-proxy-1:4223"
+      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-1:5000/lurus_billing?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
+      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-1:5001/lurus_billing?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       PORT: "18120"
-      REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
+      REDIS_ADDRS: "redis-1:7501,redis-2:7502,redis-3:7503,redis-4:7504,redis-5:7505,redis-6:7506"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
-      REDIS_TLS: "false"
-      SSL_CERT_FILE: ""
+      REDIS_TLS: "true"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
+      - type: bind
+        source: "./provided/tls.d/billing-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
       - type: bind
         source: "./config/billing-1/app/placeholder.sh"
         target: /app/placeholder.sh
@@ -70,15 +76,21 @@ services:
       - sh
       - /app/placeholder.sh
     environment:
-      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-proxy-2:4223"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-2:5000/lurus_billing?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-2:5001/lurus_billing?sslmode=disable"
+      NATS_URL: "tls://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-proxy-2:4223"
+      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-2:5000/lurus_billing?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
+      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-2:5001/lurus_billing?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       PORT: "18120"
-      REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
+      REDIS_ADDRS: "redis-1:7501,redis-2:7502,redis-3:7503,redis-4:7504,redis-5:7505,redis-6:7506"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
-      REDIS_TLS: "false"
-      SSL_CERT_FILE: ""
+      REDIS_TLS: "true"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
+      - type: bind
+        source: "./provided/tls.d/billing-2"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
       - type: bind
         source: "./config/billing-2/app/placeholder.sh"
         target: /app/placeholder.sh
@@ -132,15 +144,21 @@ services:
       - sh
       - /app/placeholder.sh
     environment:
-      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-proxy-3:4223"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-3:5000/lurus_billing?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-3:5001/lurus_billing?sslmode=disable"
+      NATS_URL: "tls://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-proxy-3:4223"
+      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-3:5000/lurus_billing?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
+      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-3:5001/lurus_billing?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       PORT: "18120"
-      REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
+      REDIS_ADDRS: "redis-1:7501,redis-2:7502,redis-3:7503,redis-4:7504,redis-5:7505,redis-6:7506"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
-      REDIS_TLS: "false"
-      SSL_CERT_FILE: ""
+      REDIS_TLS: "true"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
+      - type: bind
+        source: "./provided/tls.d/billing-3"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
       - type: bind
         source: "./config/billing-3/app/placeholder.sh"
         target: /app/placeholder.sh
@@ -194,15 +212,21 @@ services:
       - sh
       - /app/placeholder.sh
     environment:
-      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-proxy-1:4223"
-      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-1:5000/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-1:5001/lurus_provider?sslmode=disable"
+      NATS_URL: "tls://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-proxy-1:4223"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-1:5000/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-1:5001/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       PORT: "18100"
-      REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
+      REDIS_ADDRS: "redis-1:7501,redis-2:7502,redis-3:7503,redis-4:7504,redis-5:7505,redis-6:7506"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
-      REDIS_TLS: "false"
-      SSL_CERT_FILE: ""
+      REDIS_TLS: "true"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
+      - type: bind
+        source: "./provided/tls.d/gateway-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
       - type: bind
         source: "./config/gateway-1/app-f53b52ad/placeholder.sh"
         target: /app/placeholder.sh
@@ -266,15 +290,21 @@ services:
       - sh
       - /app/placeholder.sh
     environment:
-      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-proxy-1:4223"
-      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-1:5000/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-1:5001/lurus_provider?sslmode=disable"
+      NATS_URL: "tls://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-proxy-1:4223"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-1:5000/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-1:5001/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       PORT: "18101"
-      REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
+      REDIS_ADDRS: "redis-1:7501,redis-2:7502,redis-3:7503,redis-4:7504,redis-5:7505,redis-6:7506"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
-      REDIS_TLS: "false"
-      SSL_CERT_FILE: ""
+      REDIS_TLS: "true"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
+      - type: bind
+        source: "./provided/tls.d/gateway-2"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
       - type: bind
         source: "./config/gateway-2/app-f53b52ad/placeholder.sh"
         target: /app/placeholder.sh
@@ -338,15 +368,21 @@ services:
       - sh
       - /app/placeholder.sh
     environment:
-      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-proxy-2:4223"
-      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-2:5000/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-2:5001/lurus_provider?sslmode=disable"
+      NATS_URL: "tls://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-proxy-2:4223"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-2:5000/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-2:5001/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       PORT: "18100"
-      REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
+      REDIS_ADDRS: "redis-1:7501,redis-2:7502,redis-3:7503,redis-4:7504,redis-5:7505,redis-6:7506"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
-      REDIS_TLS: "false"
-      SSL_CERT_FILE: ""
+      REDIS_TLS: "true"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
+      - type: bind
+        source: "./provided/tls.d/gateway-3"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
       - type: bind
         source: "./config/gateway-3/app-f53b52ad/placeholder.sh"
         target: /app/placeholder.sh
@@ -410,15 +446,21 @@ services:
       - sh
       - /app/placeholder.sh
     environment:
-      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-proxy-2:4223"
-      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-2:5000/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-2:5001/lurus_provider?sslmode=disable"
+      NATS_URL: "tls://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-proxy-2:4223"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-2:5000/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-2:5001/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       PORT: "18101"
-      REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
+      REDIS_ADDRS: "redis-1:7501,redis-2:7502,redis-3:7503,redis-4:7504,redis-5:7505,redis-6:7506"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
-      REDIS_TLS: "false"
-      SSL_CERT_FILE: ""
+      REDIS_TLS: "true"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
+      - type: bind
+        source: "./provided/tls.d/gateway-4"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
       - type: bind
         source: "./config/gateway-4/app-f53b52ad/placeholder.sh"
         target: /app/placeholder.sh
@@ -482,15 +524,21 @@ services:
       - sh
       - /app/placeholder.sh
     environment:
-      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-proxy-3:4223"
-      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-3:5000/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-3:5001/lurus_provider?sslmode=disable"
+      NATS_URL: "tls://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-proxy-3:4223"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-3:5000/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-3:5001/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       PORT: "18100"
-      REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
+      REDIS_ADDRS: "redis-1:7501,redis-2:7502,redis-3:7503,redis-4:7504,redis-5:7505,redis-6:7506"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
-      REDIS_TLS: "false"
-      SSL_CERT_FILE: ""
+      REDIS_TLS: "true"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
+      - type: bind
+        source: "./provided/tls.d/gateway-5"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
       - type: bind
         source: "./config/gateway-5/app-f53b52ad/placeholder.sh"
         target: /app/placeholder.sh
@@ -554,15 +602,21 @@ services:
       - sh
       - /app/placeholder.sh
     environment:
-      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-proxy-3:4223"
-      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-3:5000/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-3:5001/lurus_provider?sslmode=disable"
+      NATS_URL: "tls://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-proxy-3:4223"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-3:5000/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-3:5001/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       PORT: "18101"
-      REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
+      REDIS_ADDRS: "redis-1:7501,redis-2:7502,redis-3:7503,redis-4:7504,redis-5:7505,redis-6:7506"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
-      REDIS_TLS: "false"
-      SSL_CERT_FILE: ""
+      REDIS_TLS: "true"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
+      - type: bind
+        source: "./provided/tls.d/gateway-6"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
       - type: bind
         source: "./config/gateway-6/app-f53b52ad/placeholder.sh"
         target: /app/placeholder.sh
@@ -626,17 +680,23 @@ services:
       - sh
       - /app/placeholder.sh
     environment:
-      CLICKHOUSE_DSN: "clickhouse://writer:${CLICKHOUSE_WRITER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@clickhouse-1:9000/logs"
-      CLICKHOUSE_OWNER_DSN: "clickhouse://lurus_logs:${CLICKHOUSE_OWNER_LURUS_LOGS_PASSWORD:?run sh generated/recommended/local/secrets.sh}@clickhouse-1:9000/lurus_logs"
-      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-proxy-1:4223"
-      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-1:5000/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-1:5001/lurus_provider?sslmode=disable"
+      CLICKHOUSE_DSN: "clickhouse://writer:${CLICKHOUSE_WRITER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@clickhouse-1:9440/logs?secure=true"
+      CLICKHOUSE_OWNER_DSN: "clickhouse://lurus_logs:${CLICKHOUSE_OWNER_LURUS_LOGS_PASSWORD:?run sh generated/recommended/local/secrets.sh}@clickhouse-1:9440/lurus_logs?secure=true"
+      NATS_URL: "tls://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-proxy-1:4223"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-1:5000/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-1:5001/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       PORT: "18130"
-      REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
+      REDIS_ADDRS: "redis-1:7501,redis-2:7502,redis-3:7503,redis-4:7504,redis-5:7505,redis-6:7506"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
-      REDIS_TLS: "false"
-      SSL_CERT_FILE: ""
+      REDIS_TLS: "true"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
+      - type: bind
+        source: "./provided/tls.d/log-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
       - type: bind
         source: "./config/log-1/app/placeholder.sh"
         target: /app/placeholder.sh
@@ -691,17 +751,23 @@ services:
       - sh
       - /app/placeholder.sh
     environment:
-      CLICKHOUSE_DSN: "clickhouse://writer:${CLICKHOUSE_WRITER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@clickhouse-1:9000/logs"
-      CLICKHOUSE_OWNER_DSN: "clickhouse://lurus_logs:${CLICKHOUSE_OWNER_LURUS_LOGS_PASSWORD:?run sh generated/recommended/local/secrets.sh}@clickhouse-1:9000/lurus_logs"
-      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-proxy-2:4223"
-      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-2:5000/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-2:5001/lurus_provider?sslmode=disable"
+      CLICKHOUSE_DSN: "clickhouse://writer:${CLICKHOUSE_WRITER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@clickhouse-1:9440/logs?secure=true"
+      CLICKHOUSE_OWNER_DSN: "clickhouse://lurus_logs:${CLICKHOUSE_OWNER_LURUS_LOGS_PASSWORD:?run sh generated/recommended/local/secrets.sh}@clickhouse-1:9440/lurus_logs?secure=true"
+      NATS_URL: "tls://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-proxy-2:4223"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-2:5000/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-2:5001/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       PORT: "18130"
-      REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
+      REDIS_ADDRS: "redis-1:7501,redis-2:7502,redis-3:7503,redis-4:7504,redis-5:7505,redis-6:7506"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
-      REDIS_TLS: "false"
-      SSL_CERT_FILE: ""
+      REDIS_TLS: "true"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
+      - type: bind
+        source: "./provided/tls.d/log-2"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
       - type: bind
         source: "./config/log-2/app/placeholder.sh"
         target: /app/placeholder.sh
@@ -756,17 +822,23 @@ services:
       - sh
       - /app/placeholder.sh
     environment:
-      CLICKHOUSE_DSN: "clickhouse://writer:${CLICKHOUSE_WRITER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@clickhouse-1:9000/logs"
-      CLICKHOUSE_OWNER_DSN: "clickhouse://lurus_logs:${CLICKHOUSE_OWNER_LURUS_LOGS_PASSWORD:?run sh generated/recommended/local/secrets.sh}@clickhouse-1:9000/lurus_logs"
-      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-proxy-3:4223"
-      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-3:5000/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-3:5001/lurus_provider?sslmode=disable"
+      CLICKHOUSE_DSN: "clickhouse://writer:${CLICKHOUSE_WRITER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@clickhouse-1:9440/logs?secure=true"
+      CLICKHOUSE_OWNER_DSN: "clickhouse://lurus_logs:${CLICKHOUSE_OWNER_LURUS_LOGS_PASSWORD:?run sh generated/recommended/local/secrets.sh}@clickhouse-1:9440/lurus_logs?secure=true"
+      NATS_URL: "tls://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-proxy-3:4223"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-3:5000/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-3:5001/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       PORT: "18130"
-      REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
+      REDIS_ADDRS: "redis-1:7501,redis-2:7502,redis-3:7503,redis-4:7504,redis-5:7505,redis-6:7506"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
-      REDIS_TLS: "false"
-      SSL_CERT_FILE: ""
+      REDIS_TLS: "true"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
+      - type: bind
+        source: "./provided/tls.d/log-3"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
       - type: bind
         source: "./config/log-3/app/placeholder.sh"
         target: /app/placeholder.sh
@@ -829,10 +901,17 @@ services:
       SESSION_COOKIE_TRUSTED_URL: "https://api.lurus.cn"
       SESSION_SECRET: "${NEW_API_SESSION_SECRET:?run sh generated/recommended/local/secrets.sh}"
       SHUTDOWN_TIMEOUT_SECONDS: "300"
-      SQL_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-1:6432/lurus_provider?sslmode=disable"
+      SQL_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-1:6432/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       SQL_MAX_IDLE_CONNS: "10"
       SQL_MAX_OPEN_CONNS: "50"
       SYNC_FREQUENCY: "60"
+    volumes:
+      - type: bind
+        source: "./provided/tls.d/new-api-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: new-api-1
     networks:
       app:
@@ -893,10 +972,17 @@ services:
       SESSION_COOKIE_TRUSTED_URL: "https://api.lurus.cn"
       SESSION_SECRET: "${NEW_API_SESSION_SECRET:?run sh generated/recommended/local/secrets.sh}"
       SHUTDOWN_TIMEOUT_SECONDS: "300"
-      SQL_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-2:6432/lurus_provider?sslmode=disable"
+      SQL_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-2:6432/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       SQL_MAX_IDLE_CONNS: "10"
       SQL_MAX_OPEN_CONNS: "50"
       SYNC_FREQUENCY: "60"
+    volumes:
+      - type: bind
+        source: "./provided/tls.d/new-api-2"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: new-api-2
     networks:
       app:
@@ -957,10 +1043,17 @@ services:
       SESSION_COOKIE_TRUSTED_URL: "https://api.lurus.cn"
       SESSION_SECRET: "${NEW_API_SESSION_SECRET:?run sh generated/recommended/local/secrets.sh}"
       SHUTDOWN_TIMEOUT_SECONDS: "300"
-      SQL_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-3:6432/lurus_provider?sslmode=disable"
+      SQL_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-3:6432/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       SQL_MAX_IDLE_CONNS: "10"
       SQL_MAX_OPEN_CONNS: "50"
       SYNC_FREQUENCY: "60"
+    volumes:
+      - type: bind
+        source: "./provided/tls.d/new-api-3"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: new-api-3
     networks:
       app:
@@ -1013,15 +1106,21 @@ services:
       - sh
       - /app/placeholder.sh
     environment:
-      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-proxy-1:4223"
-      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-1:5000/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-1:5001/lurus_provider?sslmode=disable"
+      NATS_URL: "tls://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-proxy-1:4223"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-1:5000/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-1:5001/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       PORT: "18110"
-      REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
+      REDIS_ADDRS: "redis-1:7501,redis-2:7502,redis-3:7503,redis-4:7504,redis-5:7505,redis-6:7506"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
-      REDIS_TLS: "false"
-      SSL_CERT_FILE: ""
+      REDIS_TLS: "true"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
+      - type: bind
+        source: "./provided/tls.d/provider-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
       - type: bind
         source: "./config/provider-1/app/placeholder.sh"
         target: /app/placeholder.sh
@@ -1075,15 +1174,21 @@ services:
       - sh
       - /app/placeholder.sh
     environment:
-      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-proxy-2:4223"
-      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-2:5000/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-2:5001/lurus_provider?sslmode=disable"
+      NATS_URL: "tls://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-proxy-2:4223"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-2:5000/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-2:5001/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       PORT: "18110"
-      REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
+      REDIS_ADDRS: "redis-1:7501,redis-2:7502,redis-3:7503,redis-4:7504,redis-5:7505,redis-6:7506"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
-      REDIS_TLS: "false"
-      SSL_CERT_FILE: ""
+      REDIS_TLS: "true"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
+      - type: bind
+        source: "./provided/tls.d/provider-2"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
       - type: bind
         source: "./config/provider-2/app/placeholder.sh"
         target: /app/placeholder.sh
@@ -1137,15 +1242,21 @@ services:
       - sh
       - /app/placeholder.sh
     environment:
-      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-proxy-3:4223"
-      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-3:5000/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-3:5001/lurus_provider?sslmode=disable"
+      NATS_URL: "tls://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-proxy-3:4223"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-3:5000/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-3:5001/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       PORT: "18110"
-      REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
+      REDIS_ADDRS: "redis-1:7501,redis-2:7502,redis-3:7503,redis-4:7504,redis-5:7505,redis-6:7506"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
-      REDIS_TLS: "false"
-      SSL_CERT_FILE: ""
+      REDIS_TLS: "true"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
+      - type: bind
+        source: "./provided/tls.d/provider-3"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
       - type: bind
         source: "./config/provider-3/app/placeholder.sh"
         target: /app/placeholder.sh
@@ -1199,15 +1310,21 @@ services:
       - sh
       - /app/placeholder.sh
     environment:
-      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-proxy-1:4223"
-      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-1:5000/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-1:5001/lurus_provider?sslmode=disable"
+      NATS_URL: "tls://app:${NATS_APP_PASSWORD:?run sh generated/recommended/local/secrets.sh}@nats-proxy-1:4223"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-1:5000/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@haproxy-1:5001/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       PORT: "18140"
-      REDIS_ADDRS: "redis-1:7001,redis-2:7002,redis-3:7003,redis-4:7004,redis-5:7005,redis-6:7006"
+      REDIS_ADDRS: "redis-1:7501,redis-2:7502,redis-3:7503,redis-4:7504,redis-5:7505,redis-6:7506"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
-      REDIS_TLS: "false"
-      SSL_CERT_FILE: ""
+      REDIS_TLS: "true"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
+      - type: bind
+        source: "./provided/tls.d/sync-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
       - type: bind
         source: "./config/sync-1/app/placeholder.sh"
         target: /app/placeholder.sh

@@ -13,23 +13,30 @@ services:
       CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run sh generated/recommended/local/secrets.sh}"
       CONSUL_HTTP_ADDR: "127.0.0.1:8500"
       GOMEMLIMIT: "483183819B"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
       - "./config/consul-1/agent:/etc/consul/agent:ro"
       - "./config/consul-1/on-nats-1:/etc/consul/on-nats-1:ro"
       - "consul-1-data:/consul/data"
+      - type: bind
+        source: "./provided/tls.d/consul-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: consul-1
     networks:
       data:
         ipv4_address: "10.0.1.151"
       monitoring: {}
     ports:
-      - "127.0.0.1:${LOCAL_PORT_8500:-8500}:8500"
+      - "127.0.0.1:${LOCAL_PORT_8501:-8501}:8501"
     healthcheck:
       test:
         - CMD
         - sh
         - "-c"
-        - "wget -q -T 3 -O - http://consul-1:8500/v1/status/leader | grep -q :"
+        - "wget -q -T 3 -O - http://127.0.0.1:8500/v1/status/leader | grep -q :"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -54,7 +61,8 @@ services:
     labels:
       lurus.component: consul
       lurus.host: nats-1
-      lurus.config: "4cfbb1da45c75165"
+      lurus.encryption: required
+      lurus.config: "c623a0accc052a6e"
   consul-2:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"
@@ -67,23 +75,30 @@ services:
       CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run sh generated/recommended/local/secrets.sh}"
       CONSUL_HTTP_ADDR: "127.0.0.1:8500"
       GOMEMLIMIT: "483183819B"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
       - "./config/consul-2/agent:/etc/consul/agent:ro"
       - "./config/consul-2/on-nats-2:/etc/consul/on-nats-2:ro"
       - "consul-2-data:/consul/data"
+      - type: bind
+        source: "./provided/tls.d/consul-2"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: consul-2
     networks:
       data:
         ipv4_address: "10.0.1.237"
       monitoring: {}
     ports:
-      - "127.0.0.1:${LOCAL_PORT_8600:-8600}:8500"
+      - "127.0.0.1:${LOCAL_PORT_8601:-8601}:8501"
     healthcheck:
       test:
         - CMD
         - sh
         - "-c"
-        - "wget -q -T 3 -O - http://consul-2:8500/v1/status/leader | grep -q :"
+        - "wget -q -T 3 -O - http://127.0.0.1:8500/v1/status/leader | grep -q :"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -108,7 +123,8 @@ services:
     labels:
       lurus.component: consul
       lurus.host: nats-2
-      lurus.config: "0ee2f3d16885a0cb"
+      lurus.encryption: required
+      lurus.config: "b4367225af26c8da"
   consul-3:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"
@@ -121,23 +137,30 @@ services:
       CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run sh generated/recommended/local/secrets.sh}"
       CONSUL_HTTP_ADDR: "127.0.0.1:8500"
       GOMEMLIMIT: "483183819B"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
       - "./config/consul-3/agent:/etc/consul/agent:ro"
       - "./config/consul-3/on-nats-3:/etc/consul/on-nats-3:ro"
       - "consul-3-data:/consul/data"
+      - type: bind
+        source: "./provided/tls.d/consul-3"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: consul-3
     networks:
       data:
         ipv4_address: "10.0.1.196"
       monitoring: {}
     ports:
-      - "127.0.0.1:${LOCAL_PORT_8700:-8700}:8500"
+      - "127.0.0.1:${LOCAL_PORT_8701:-8701}:8501"
     healthcheck:
       test:
         - CMD
         - sh
         - "-c"
-        - "wget -q -T 3 -O - http://consul-3:8500/v1/status/leader | grep -q :"
+        - "wget -q -T 3 -O - http://127.0.0.1:8500/v1/status/leader | grep -q :"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -162,7 +185,8 @@ services:
     labels:
       lurus.component: consul
       lurus.host: nats-3
-      lurus.config: "50f20efaedeca342"
+      lurus.encryption: required
+      lurus.config: "916c004fd94b1491"
   consul-agents-app-1:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"
@@ -175,10 +199,17 @@ services:
       CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run sh generated/recommended/local/secrets.sh}"
       CONSUL_HTTP_ADDR: "127.0.0.1:8500"
       GOMEMLIMIT: "181193931B"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
       - "./config/consul-agents-app-1/agent:/etc/consul/agent:ro"
       - "./config/consul-agents-app-1/on-app-1:/etc/consul/on-app-1:ro"
       - "consul-agents-app-1-data:/consul/data"
+      - type: bind
+        source: "./provided/tls.d/consul-agents-app-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: consul-agents-app-1
     networks:
       app: {}
@@ -190,7 +221,7 @@ services:
         - CMD
         - sh
         - "-c"
-        - "wget -q -T 3 -O - http://consul-agents-app-1:8500/v1/status/leader | grep -q :"
+        - "wget -q -T 3 -O - http://127.0.0.1:8500/v1/status/leader | grep -q :"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -215,7 +246,8 @@ services:
     labels:
       lurus.component: consul
       lurus.host: app-1
-      lurus.config: "30a7be74cae8d262"
+      lurus.encryption: required
+      lurus.config: "f04dee726e7ae2bd"
   consul-agents-app-2:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"
@@ -228,10 +260,17 @@ services:
       CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run sh generated/recommended/local/secrets.sh}"
       CONSUL_HTTP_ADDR: "127.0.0.1:8500"
       GOMEMLIMIT: "181193931B"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
       - "./config/consul-agents-app-2/agent:/etc/consul/agent:ro"
       - "./config/consul-agents-app-2/on-app-2:/etc/consul/on-app-2:ro"
       - "consul-agents-app-2-data:/consul/data"
+      - type: bind
+        source: "./provided/tls.d/consul-agents-app-2"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: consul-agents-app-2
     networks:
       app: {}
@@ -243,7 +282,7 @@ services:
         - CMD
         - sh
         - "-c"
-        - "wget -q -T 3 -O - http://consul-agents-app-2:8500/v1/status/leader | grep -q :"
+        - "wget -q -T 3 -O - http://127.0.0.1:8500/v1/status/leader | grep -q :"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -268,7 +307,8 @@ services:
     labels:
       lurus.component: consul
       lurus.host: app-2
-      lurus.config: "da24b550142f6f4b"
+      lurus.encryption: required
+      lurus.config: "4f1dd7c1e069c7b6"
   consul-agents-app-3:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"
@@ -281,10 +321,17 @@ services:
       CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run sh generated/recommended/local/secrets.sh}"
       CONSUL_HTTP_ADDR: "127.0.0.1:8500"
       GOMEMLIMIT: "181193931B"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
       - "./config/consul-agents-app-3/agent:/etc/consul/agent:ro"
       - "./config/consul-agents-app-3/on-app-3:/etc/consul/on-app-3:ro"
       - "consul-agents-app-3-data:/consul/data"
+      - type: bind
+        source: "./provided/tls.d/consul-agents-app-3"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: consul-agents-app-3
     networks:
       app: {}
@@ -296,7 +343,7 @@ services:
         - CMD
         - sh
         - "-c"
-        - "wget -q -T 3 -O - http://consul-agents-app-3:8500/v1/status/leader | grep -q :"
+        - "wget -q -T 3 -O - http://127.0.0.1:8500/v1/status/leader | grep -q :"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -321,7 +368,8 @@ services:
     labels:
       lurus.component: consul
       lurus.host: app-3
-      lurus.config: "18ad4f755c5a31cb"
+      lurus.encryption: required
+      lurus.config: "c9575eb0f805f47a"
   consul-agents-pg-1:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"
@@ -334,10 +382,17 @@ services:
       CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run sh generated/recommended/local/secrets.sh}"
       CONSUL_HTTP_ADDR: "127.0.0.1:8500"
       GOMEMLIMIT: "181193931B"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
       - "./config/consul-agents-pg-1/agent:/etc/consul/agent:ro"
       - "./config/consul-agents-pg-1/on-pg-1:/etc/consul/on-pg-1:ro"
       - "consul-agents-pg-1-data:/consul/data"
+      - type: bind
+        source: "./provided/tls.d/consul-agents-pg-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: consul-agents-pg-1
     networks:
       app: {}
@@ -349,7 +404,7 @@ services:
         - CMD
         - sh
         - "-c"
-        - "wget -q -T 3 -O - http://consul-agents-pg-1:8500/v1/status/leader | grep -q :"
+        - "wget -q -T 3 -O - http://127.0.0.1:8500/v1/status/leader | grep -q :"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -374,7 +429,8 @@ services:
     labels:
       lurus.component: consul
       lurus.host: pg-1
-      lurus.config: "2ae6efdb1ccec176"
+      lurus.encryption: required
+      lurus.config: "fc32afa3ccefef17"
   consul-agents-pg-2:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"
@@ -387,10 +443,17 @@ services:
       CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run sh generated/recommended/local/secrets.sh}"
       CONSUL_HTTP_ADDR: "127.0.0.1:8500"
       GOMEMLIMIT: "181193931B"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
       - "./config/consul-agents-pg-2/agent:/etc/consul/agent:ro"
       - "./config/consul-agents-pg-2/on-pg-2:/etc/consul/on-pg-2:ro"
       - "consul-agents-pg-2-data:/consul/data"
+      - type: bind
+        source: "./provided/tls.d/consul-agents-pg-2"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: consul-agents-pg-2
     networks:
       app: {}
@@ -402,7 +465,7 @@ services:
         - CMD
         - sh
         - "-c"
-        - "wget -q -T 3 -O - http://consul-agents-pg-2:8500/v1/status/leader | grep -q :"
+        - "wget -q -T 3 -O - http://127.0.0.1:8500/v1/status/leader | grep -q :"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -427,7 +490,8 @@ services:
     labels:
       lurus.component: consul
       lurus.host: pg-2
-      lurus.config: "4b3755ba76ef56ad"
+      lurus.encryption: required
+      lurus.config: "e8809497d7a2f773"
   consul-agents-pg-3:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"
@@ -440,10 +504,17 @@ services:
       CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run sh generated/recommended/local/secrets.sh}"
       CONSUL_HTTP_ADDR: "127.0.0.1:8500"
       GOMEMLIMIT: "181193931B"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
       - "./config/consul-agents-pg-3/agent:/etc/consul/agent:ro"
       - "./config/consul-agents-pg-3/on-pg-3:/etc/consul/on-pg-3:ro"
       - "consul-agents-pg-3-data:/consul/data"
+      - type: bind
+        source: "./provided/tls.d/consul-agents-pg-3"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: consul-agents-pg-3
     networks:
       app: {}
@@ -455,7 +526,7 @@ services:
         - CMD
         - sh
         - "-c"
-        - "wget -q -T 3 -O - http://consul-agents-pg-3:8500/v1/status/leader | grep -q :"
+        - "wget -q -T 3 -O - http://127.0.0.1:8500/v1/status/leader | grep -q :"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -480,7 +551,8 @@ services:
     labels:
       lurus.component: consul
       lurus.host: pg-3
-      lurus.config: "cfbd7ecb89b0c46a"
+      lurus.encryption: required
+      lurus.config: "1dbc56605159bf21"
   consul-agents-redis-1:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"
@@ -493,10 +565,17 @@ services:
       CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run sh generated/recommended/local/secrets.sh}"
       CONSUL_HTTP_ADDR: "127.0.0.1:8500"
       GOMEMLIMIT: "181193931B"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
       - "./config/consul-agents-redis-1/agent:/etc/consul/agent:ro"
       - "./config/consul-agents-redis-1/on-redis-1:/etc/consul/on-redis-1:ro"
       - "consul-agents-redis-1-data:/consul/data"
+      - type: bind
+        source: "./provided/tls.d/consul-agents-redis-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: consul-agents-redis-1
     networks:
       app: {}
@@ -508,7 +587,7 @@ services:
         - CMD
         - sh
         - "-c"
-        - "wget -q -T 3 -O - http://consul-agents-redis-1:8500/v1/status/leader | grep -q :"
+        - "wget -q -T 3 -O - http://127.0.0.1:8500/v1/status/leader | grep -q :"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -533,7 +612,8 @@ services:
     labels:
       lurus.component: consul
       lurus.host: redis-1
-      lurus.config: "ec7ccbf97e4e506d"
+      lurus.encryption: required
+      lurus.config: "16b72ff6c7498cc9"
   consul-agents-redis-2:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"
@@ -546,10 +626,17 @@ services:
       CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run sh generated/recommended/local/secrets.sh}"
       CONSUL_HTTP_ADDR: "127.0.0.1:8500"
       GOMEMLIMIT: "181193931B"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
       - "./config/consul-agents-redis-2/agent:/etc/consul/agent:ro"
       - "./config/consul-agents-redis-2/on-redis-2:/etc/consul/on-redis-2:ro"
       - "consul-agents-redis-2-data:/consul/data"
+      - type: bind
+        source: "./provided/tls.d/consul-agents-redis-2"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: consul-agents-redis-2
     networks:
       app: {}
@@ -561,7 +648,7 @@ services:
         - CMD
         - sh
         - "-c"
-        - "wget -q -T 3 -O - http://consul-agents-redis-2:8500/v1/status/leader | grep -q :"
+        - "wget -q -T 3 -O - http://127.0.0.1:8500/v1/status/leader | grep -q :"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -586,7 +673,8 @@ services:
     labels:
       lurus.component: consul
       lurus.host: redis-2
-      lurus.config: "4fe1188bbe0455f9"
+      lurus.encryption: required
+      lurus.config: "47553b53cc867321"
   consul-agents-redis-3:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"
@@ -599,10 +687,17 @@ services:
       CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run sh generated/recommended/local/secrets.sh}"
       CONSUL_HTTP_ADDR: "127.0.0.1:8500"
       GOMEMLIMIT: "181193931B"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
       - "./config/consul-agents-redis-3/agent:/etc/consul/agent:ro"
       - "./config/consul-agents-redis-3/on-redis-3:/etc/consul/on-redis-3:ro"
       - "consul-agents-redis-3-data:/consul/data"
+      - type: bind
+        source: "./provided/tls.d/consul-agents-redis-3"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: consul-agents-redis-3
     networks:
       app: {}
@@ -614,7 +709,7 @@ services:
         - CMD
         - sh
         - "-c"
-        - "wget -q -T 3 -O - http://consul-agents-redis-3:8500/v1/status/leader | grep -q :"
+        - "wget -q -T 3 -O - http://127.0.0.1:8500/v1/status/leader | grep -q :"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -639,7 +734,8 @@ services:
     labels:
       lurus.component: consul
       lurus.host: redis-3
-      lurus.config: "347bc99327942701"
+      lurus.encryption: required
+      lurus.config: "c5fc8d6f17ef1bf8"
   consul-agents-redis-4:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"
@@ -652,10 +748,17 @@ services:
       CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run sh generated/recommended/local/secrets.sh}"
       CONSUL_HTTP_ADDR: "127.0.0.1:8500"
       GOMEMLIMIT: "181193931B"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
       - "./config/consul-agents-redis-4/agent:/etc/consul/agent:ro"
       - "./config/consul-agents-redis-4/on-redis-4:/etc/consul/on-redis-4:ro"
       - "consul-agents-redis-4-data:/consul/data"
+      - type: bind
+        source: "./provided/tls.d/consul-agents-redis-4"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: consul-agents-redis-4
     networks:
       app: {}
@@ -667,7 +770,7 @@ services:
         - CMD
         - sh
         - "-c"
-        - "wget -q -T 3 -O - http://consul-agents-redis-4:8500/v1/status/leader | grep -q :"
+        - "wget -q -T 3 -O - http://127.0.0.1:8500/v1/status/leader | grep -q :"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -692,7 +795,8 @@ services:
     labels:
       lurus.component: consul
       lurus.host: redis-4
-      lurus.config: "45c1c8230db4c4f1"
+      lurus.encryption: required
+      lurus.config: "4dc91323f227806e"
   consul-agents-redis-5:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"
@@ -705,10 +809,17 @@ services:
       CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run sh generated/recommended/local/secrets.sh}"
       CONSUL_HTTP_ADDR: "127.0.0.1:8500"
       GOMEMLIMIT: "181193931B"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
       - "./config/consul-agents-redis-5/agent:/etc/consul/agent:ro"
       - "./config/consul-agents-redis-5/on-redis-5:/etc/consul/on-redis-5:ro"
       - "consul-agents-redis-5-data:/consul/data"
+      - type: bind
+        source: "./provided/tls.d/consul-agents-redis-5"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: consul-agents-redis-5
     networks:
       app: {}
@@ -720,7 +831,7 @@ services:
         - CMD
         - sh
         - "-c"
-        - "wget -q -T 3 -O - http://consul-agents-redis-5:8500/v1/status/leader | grep -q :"
+        - "wget -q -T 3 -O - http://127.0.0.1:8500/v1/status/leader | grep -q :"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -745,7 +856,8 @@ services:
     labels:
       lurus.component: consul
       lurus.host: redis-5
-      lurus.config: "dc6a0ba54de40e20"
+      lurus.encryption: required
+      lurus.config: "62506eb26f37f96a"
   consul-agents-redis-6:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"
@@ -758,10 +870,17 @@ services:
       CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run sh generated/recommended/local/secrets.sh}"
       CONSUL_HTTP_ADDR: "127.0.0.1:8500"
       GOMEMLIMIT: "181193931B"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
       - "./config/consul-agents-redis-6/agent:/etc/consul/agent:ro"
       - "./config/consul-agents-redis-6/on-redis-6:/etc/consul/on-redis-6:ro"
       - "consul-agents-redis-6-data:/consul/data"
+      - type: bind
+        source: "./provided/tls.d/consul-agents-redis-6"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: consul-agents-redis-6
     networks:
       app: {}
@@ -773,7 +892,7 @@ services:
         - CMD
         - sh
         - "-c"
-        - "wget -q -T 3 -O - http://consul-agents-redis-6:8500/v1/status/leader | grep -q :"
+        - "wget -q -T 3 -O - http://127.0.0.1:8500/v1/status/leader | grep -q :"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -798,7 +917,8 @@ services:
     labels:
       lurus.component: consul
       lurus.host: redis-6
-      lurus.config: "42789923dddb0f9b"
+      lurus.encryption: required
+      lurus.config: "255b699a59f030b8"
   consul-agents-mon-1:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"
@@ -811,10 +931,17 @@ services:
       CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run sh generated/recommended/local/secrets.sh}"
       CONSUL_HTTP_ADDR: "127.0.0.1:8500"
       GOMEMLIMIT: "181193931B"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
       - "./config/consul-agents-mon-1/agent:/etc/consul/agent:ro"
       - "./config/consul-agents-mon-1/on-mon-1:/etc/consul/on-mon-1:ro"
       - "consul-agents-mon-1-data:/consul/data"
+      - type: bind
+        source: "./provided/tls.d/consul-agents-mon-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: consul-agents-mon-1
     networks:
       app: {}
@@ -826,7 +953,7 @@ services:
         - CMD
         - sh
         - "-c"
-        - "wget -q -T 3 -O - http://consul-agents-mon-1:8500/v1/status/leader | grep -q :"
+        - "wget -q -T 3 -O - http://127.0.0.1:8500/v1/status/leader | grep -q :"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -851,7 +978,8 @@ services:
     labels:
       lurus.component: consul
       lurus.host: mon-1
-      lurus.config: "ecd818c0279794e4"
+      lurus.encryption: required
+      lurus.config: "e6e2bdd93deace7f"
   consul-agents-mon-2:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"
@@ -864,10 +992,17 @@ services:
       CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run sh generated/recommended/local/secrets.sh}"
       CONSUL_HTTP_ADDR: "127.0.0.1:8500"
       GOMEMLIMIT: "181193931B"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
       - "./config/consul-agents-mon-2/agent:/etc/consul/agent:ro"
       - "./config/consul-agents-mon-2/on-mon-2:/etc/consul/on-mon-2:ro"
       - "consul-agents-mon-2-data:/consul/data"
+      - type: bind
+        source: "./provided/tls.d/consul-agents-mon-2"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: consul-agents-mon-2
     networks:
       app: {}
@@ -879,7 +1014,7 @@ services:
         - CMD
         - sh
         - "-c"
-        - "wget -q -T 3 -O - http://consul-agents-mon-2:8500/v1/status/leader | grep -q :"
+        - "wget -q -T 3 -O - http://127.0.0.1:8500/v1/status/leader | grep -q :"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -904,7 +1039,8 @@ services:
     labels:
       lurus.component: consul
       lurus.host: mon-2
-      lurus.config: "85df4fdb0078a70a"
+      lurus.encryption: required
+      lurus.config: "1f5b31509e3e7280"
 networks:
   app:
     ipam:

@@ -78,10 +78,17 @@ services:
       SESSION_COOKIE_TRUSTED_URL: "https://api.lurus.cn"
       SESSION_SECRET: "${NEW_API_SESSION_SECRET:?run sh generated/recommended/local/secrets.sh}"
       SHUTDOWN_TIMEOUT_SECONDS: "300"
-      SQL_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-1:6432/lurus_provider?sslmode=disable"
+      SQL_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-1:6432/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       SQL_MAX_IDLE_CONNS: "10"
       SQL_MAX_OPEN_CONNS: "50"
       SYNC_FREQUENCY: "60"
+    volumes:
+      - type: bind
+        source: "./provided/tls.d/new-api-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: "service:new-api-1"
     init: true
     read_only: true
@@ -121,10 +128,17 @@ services:
       SESSION_COOKIE_TRUSTED_URL: "https://api.lurus.cn"
       SESSION_SECRET: "${NEW_API_SESSION_SECRET:?run sh generated/recommended/local/secrets.sh}"
       SHUTDOWN_TIMEOUT_SECONDS: "300"
-      SQL_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-2:6432/lurus_provider?sslmode=disable"
+      SQL_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-2:6432/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       SQL_MAX_IDLE_CONNS: "10"
       SQL_MAX_OPEN_CONNS: "50"
       SYNC_FREQUENCY: "60"
+    volumes:
+      - type: bind
+        source: "./provided/tls.d/new-api-2"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: "service:new-api-2"
     init: true
     read_only: true
@@ -164,10 +178,17 @@ services:
       SESSION_COOKIE_TRUSTED_URL: "https://api.lurus.cn"
       SESSION_SECRET: "${NEW_API_SESSION_SECRET:?run sh generated/recommended/local/secrets.sh}"
       SHUTDOWN_TIMEOUT_SECONDS: "300"
-      SQL_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-3:6432/lurus_provider?sslmode=disable"
+      SQL_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run sh generated/recommended/local/secrets.sh}@pgbouncer-3:6432/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       SQL_MAX_IDLE_CONNS: "10"
       SQL_MAX_OPEN_CONNS: "50"
       SYNC_FREQUENCY: "60"
+    volumes:
+      - type: bind
+        source: "./provided/tls.d/new-api-3"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: "service:new-api-3"
     init: true
     read_only: true

@@ -57,7 +57,7 @@ services:
       lurus.host: mon-1
       lurus.encryption: "off"
       lurus.client-auth: token
-      lurus.config: "3c2665d0e25c72a1"
+      lurus.config: "a0961b34f1ab4dfb"
   alertmanager-2:
     image: "prom/alertmanager:v0.35.1"
     entrypoint:
@@ -114,7 +114,7 @@ services:
       lurus.host: mon-2
       lurus.encryption: "off"
       lurus.client-auth: token
-      lurus.config: "3c2665d0e25c72a1"
+      lurus.config: "a0961b34f1ab4dfb"
   clickhouse-1:
     image: "clickhouse/clickhouse-server:26.8.36.3-alpine"
     user: "101:101"
@@ -129,11 +129,18 @@ services:
     volumes:
       - "./config/clickhouse-1/clickhouse:/etc/clickhouse:ro"
       - "clickhouse-1-data:/var/tmp"
+      - type: bind
+        source: "./provided/tls.d/clickhouse-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: clickhouse-1
     networks:
-      monitoring: {}
+      monitoring:
+        ipv4_address: "10.0.2.209"
     ports:
-      - "127.0.0.1:${LOCAL_PORT_8123:-8123}:8123"
+      - "127.0.0.1:${LOCAL_PORT_8443:-8443}:8443"
     healthcheck:
       test:
         - CMD
@@ -143,12 +150,14 @@ services:
         - /dev/null
         - "-T"
         - "3"
-        - "http://clickhouse-1:8123/ping"
+        - "--no-check-certificate"
+        - "https://clickhouse-1:8443/ping"
       interval: "10s"
       timeout: "5s"
       retries: 3
       start_period: "60s"
     restart: unless-stopped
+    init: true
     read_only: true
     tmpfs:
       - "/var/lib/clickhouse:size=2g"
@@ -169,7 +178,8 @@ services:
     labels:
       lurus.component: clickhouse
       lurus.host: mon-2
-      lurus.config: "4fc9a521cf031eba"
+      lurus.encryption: required
+      lurus.config: "2504b6f21972882f"
   clickhouse-schema:
     image: "clickhouse/clickhouse-server:26.8.36.3-alpine"
     user: "101:101"
@@ -180,6 +190,12 @@ services:
       CLICKHOUSE_ADMIN_PASSWORD: "${CLICKHOUSE_ADMIN_PASSWORD:?run sh generated/recommended/local/secrets.sh}"
     volumes:
       - "./config/clickhouse-schema/clickhouse:/etc/clickhouse:ro"
+      - type: bind
+        source: "./provided/tls.d/clickhouse-schema"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: clickhouse-schema
     networks:
       monitoring: {}
@@ -208,7 +224,7 @@ services:
     labels:
       lurus.component: clickhouse
       lurus.host: mon-2
-      lurus.config: "9393aff9b30859b6"
+      lurus.config: "0e405975a8ae63c9"
   federation-1:
     image: "prom/prometheus:v3.13.5"
     entrypoint:
@@ -269,7 +285,7 @@ services:
     labels:
       lurus.component: federation
       lurus.host: mon-2
-      lurus.config: "fb6b65a1aab7e268"
+      lurus.config: "25d0fbec0e8a66f2"
   grafana-1:
     image: "grafana/grafana:12.4.15"
     user: "472:0"
@@ -344,8 +360,15 @@ services:
       - "--collector.filesystem.fs-types-exclude=^(autofs|binfmt_misc|bpf|cgroup2?|configfs|debugfs|devpts|devtmpfs|efivarfs|fusectl|hugetlbfs|iso9660|mqueue|nsfs|overlay|proc|pstore|rpc_pipefs|securityfs|selinuxfs|squashfs|sysfs|tmpfs|tracefs)$$"
       - "--web.listen-address=0.0.0.0:9100"
       - "--path.udev.data=/host/run/udev/data"
+      - "--collector.textfile.directory=/etc/cluster-tls"
     volumes:
       - "/:/host:ro"
+      - type: bind
+        source: "./provided/tls.d/node-exporter-app-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: node-exporter-app-1
     networks:
       monitoring: {}
@@ -390,8 +413,15 @@ services:
       - "--collector.filesystem.fs-types-exclude=^(autofs|binfmt_misc|bpf|cgroup2?|configfs|debugfs|devpts|devtmpfs|efivarfs|fusectl|hugetlbfs|iso9660|mqueue|nsfs|overlay|proc|pstore|rpc_pipefs|securityfs|selinuxfs|squashfs|sysfs|tmpfs|tracefs)$$"
       - "--web.listen-address=0.0.0.0:9100"
       - "--path.udev.data=/host/run/udev/data"
+      - "--collector.textfile.directory=/etc/cluster-tls"
     volumes:
       - "/:/host:ro"
+      - type: bind
+        source: "./provided/tls.d/node-exporter-app-2"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: node-exporter-app-2
     networks:
       monitoring: {}
@@ -436,8 +466,15 @@ services:
       - "--collector.filesystem.fs-types-exclude=^(autofs|binfmt_misc|bpf|cgroup2?|configfs|debugfs|devpts|devtmpfs|efivarfs|fusectl|hugetlbfs|iso9660|mqueue|nsfs|overlay|proc|pstore|rpc_pipefs|securityfs|selinuxfs|squashfs|sysfs|tmpfs|tracefs)$$"
       - "--web.listen-address=0.0.0.0:9100"
       - "--path.udev.data=/host/run/udev/data"
+      - "--collector.textfile.directory=/etc/cluster-tls"
     volumes:
       - "/:/host:ro"
+      - type: bind
+        source: "./provided/tls.d/node-exporter-app-3"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: node-exporter-app-3
     networks:
       monitoring: {}
@@ -482,8 +519,15 @@ services:
       - "--collector.filesystem.fs-types-exclude=^(autofs|binfmt_misc|bpf|cgroup2?|configfs|debugfs|devpts|devtmpfs|efivarfs|fusectl|hugetlbfs|iso9660|mqueue|nsfs|overlay|proc|pstore|rpc_pipefs|securityfs|selinuxfs|squashfs|sysfs|tmpfs|tracefs)$$"
       - "--web.listen-address=0.0.0.0:9100"
       - "--path.udev.data=/host/run/udev/data"
+      - "--collector.textfile.directory=/etc/cluster-tls"
     volumes:
       - "/:/host:ro"
+      - type: bind
+        source: "./provided/tls.d/node-exporter-pg-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: node-exporter-pg-1
     networks:
       monitoring: {}
@@ -528,8 +572,15 @@ services:
       - "--collector.filesystem.fs-types-exclude=^(autofs|binfmt_misc|bpf|cgroup2?|configfs|debugfs|devpts|devtmpfs|efivarfs|fusectl|hugetlbfs|iso9660|mqueue|nsfs|overlay|proc|pstore|rpc_pipefs|securityfs|selinuxfs|squashfs|sysfs|tmpfs|tracefs)$$"
       - "--web.listen-address=0.0.0.0:9100"
       - "--path.udev.data=/host/run/udev/data"
+      - "--collector.textfile.directory=/etc/cluster-tls"
     volumes:
       - "/:/host:ro"
+      - type: bind
+        source: "./provided/tls.d/node-exporter-pg-2"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: node-exporter-pg-2
     networks:
       monitoring: {}
@@ -574,8 +625,15 @@ services:
       - "--collector.filesystem.fs-types-exclude=^(autofs|binfmt_misc|bpf|cgroup2?|configfs|debugfs|devpts|devtmpfs|efivarfs|fusectl|hugetlbfs|iso9660|mqueue|nsfs|overlay|proc|pstore|rpc_pipefs|securityfs|selinuxfs|squashfs|sysfs|tmpfs|tracefs)$$"
       - "--web.listen-address=0.0.0.0:9100"
       - "--path.udev.data=/host/run/udev/data"
+      - "--collector.textfile.directory=/etc/cluster-tls"
     volumes:
       - "/:/host:ro"
+      - type: bind
+        source: "./provided/tls.d/node-exporter-pg-3"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: node-exporter-pg-3
     networks:
       monitoring: {}
@@ -620,8 +678,15 @@ services:
       - "--collector.filesystem.fs-types-exclude=^(autofs|binfmt_misc|bpf|cgroup2?|configfs|debugfs|devpts|devtmpfs|efivarfs|fusectl|hugetlbfs|iso9660|mqueue|nsfs|overlay|proc|pstore|rpc_pipefs|securityfs|selinuxfs|squashfs|sysfs|tmpfs|tracefs)$$"
       - "--web.listen-address=0.0.0.0:9100"
       - "--path.udev.data=/host/run/udev/data"
+      - "--collector.textfile.directory=/etc/cluster-tls"
     volumes:
       - "/:/host:ro"
+      - type: bind
+        source: "./provided/tls.d/node-exporter-redis-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: node-exporter-redis-1
     networks:
       monitoring: {}
@@ -666,8 +731,15 @@ services:
       - "--collector.filesystem.fs-types-exclude=^(autofs|binfmt_misc|bpf|cgroup2?|configfs|debugfs|devpts|devtmpfs|efivarfs|fusectl|hugetlbfs|iso9660|mqueue|nsfs|overlay|proc|pstore|rpc_pipefs|securityfs|selinuxfs|squashfs|sysfs|tmpfs|tracefs)$$"
       - "--web.listen-address=0.0.0.0:9100"
       - "--path.udev.data=/host/run/udev/data"
+      - "--collector.textfile.directory=/etc/cluster-tls"
     volumes:
       - "/:/host:ro"
+      - type: bind
+        source: "./provided/tls.d/node-exporter-redis-2"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: node-exporter-redis-2
     networks:
       monitoring: {}
@@ -712,8 +784,15 @@ services:
       - "--collector.filesystem.fs-types-exclude=^(autofs|binfmt_misc|bpf|cgroup2?|configfs|debugfs|devpts|devtmpfs|efivarfs|fusectl|hugetlbfs|iso9660|mqueue|nsfs|overlay|proc|pstore|rpc_pipefs|securityfs|selinuxfs|squashfs|sysfs|tmpfs|tracefs)$$"
       - "--web.listen-address=0.0.0.0:9100"
       - "--path.udev.data=/host/run/udev/data"
+      - "--collector.textfile.directory=/etc/cluster-tls"
     volumes:
       - "/:/host:ro"
+      - type: bind
+        source: "./provided/tls.d/node-exporter-redis-3"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: node-exporter-redis-3
     networks:
       monitoring: {}
@@ -758,8 +837,15 @@ services:
       - "--collector.filesystem.fs-types-exclude=^(autofs|binfmt_misc|bpf|cgroup2?|configfs|debugfs|devpts|devtmpfs|efivarfs|fusectl|hugetlbfs|iso9660|mqueue|nsfs|overlay|proc|pstore|rpc_pipefs|securityfs|selinuxfs|squashfs|sysfs|tmpfs|tracefs)$$"
       - "--web.listen-address=0.0.0.0:9100"
       - "--path.udev.data=/host/run/udev/data"
+      - "--collector.textfile.directory=/etc/cluster-tls"
     volumes:
       - "/:/host:ro"
+      - type: bind
+        source: "./provided/tls.d/node-exporter-redis-4"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: node-exporter-redis-4
     networks:
       monitoring: {}
@@ -804,8 +890,15 @@ services:
       - "--collector.filesystem.fs-types-exclude=^(autofs|binfmt_misc|bpf|cgroup2?|configfs|debugfs|devpts|devtmpfs|efivarfs|fusectl|hugetlbfs|iso9660|mqueue|nsfs|overlay|proc|pstore|rpc_pipefs|securityfs|selinuxfs|squashfs|sysfs|tmpfs|tracefs)$$"
       - "--web.listen-address=0.0.0.0:9100"
       - "--path.udev.data=/host/run/udev/data"
+      - "--collector.textfile.directory=/etc/cluster-tls"
     volumes:
       - "/:/host:ro"
+      - type: bind
+        source: "./provided/tls.d/node-exporter-redis-5"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: node-exporter-redis-5
     networks:
       monitoring: {}
@@ -850,8 +943,15 @@ services:
       - "--collector.filesystem.fs-types-exclude=^(autofs|binfmt_misc|bpf|cgroup2?|configfs|debugfs|devpts|devtmpfs|efivarfs|fusectl|hugetlbfs|iso9660|mqueue|nsfs|overlay|proc|pstore|rpc_pipefs|securityfs|selinuxfs|squashfs|sysfs|tmpfs|tracefs)$$"
       - "--web.listen-address=0.0.0.0:9100"
       - "--path.udev.data=/host/run/udev/data"
+      - "--collector.textfile.directory=/etc/cluster-tls"
     volumes:
       - "/:/host:ro"
+      - type: bind
+        source: "./provided/tls.d/node-exporter-redis-6"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: node-exporter-redis-6
     networks:
       monitoring: {}
@@ -896,8 +996,15 @@ services:
       - "--collector.filesystem.fs-types-exclude=^(autofs|binfmt_misc|bpf|cgroup2?|configfs|debugfs|devpts|devtmpfs|efivarfs|fusectl|hugetlbfs|iso9660|mqueue|nsfs|overlay|proc|pstore|rpc_pipefs|securityfs|selinuxfs|squashfs|sysfs|tmpfs|tracefs)$$"
       - "--web.listen-address=0.0.0.0:9100"
       - "--path.udev.data=/host/run/udev/data"
+      - "--collector.textfile.directory=/etc/cluster-tls"
     volumes:
       - "/:/host:ro"
+      - type: bind
+        source: "./provided/tls.d/node-exporter-nats-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: node-exporter-nats-1
     networks:
       monitoring: {}
@@ -942,8 +1049,15 @@ services:
       - "--collector.filesystem.fs-types-exclude=^(autofs|binfmt_misc|bpf|cgroup2?|configfs|debugfs|devpts|devtmpfs|efivarfs|fusectl|hugetlbfs|iso9660|mqueue|nsfs|overlay|proc|pstore|rpc_pipefs|securityfs|selinuxfs|squashfs|sysfs|tmpfs|tracefs)$$"
       - "--web.listen-address=0.0.0.0:9100"
       - "--path.udev.data=/host/run/udev/data"
+      - "--collector.textfile.directory=/etc/cluster-tls"
     volumes:
       - "/:/host:ro"
+      - type: bind
+        source: "./provided/tls.d/node-exporter-nats-2"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: node-exporter-nats-2
     networks:
       monitoring: {}
@@ -988,8 +1102,15 @@ services:
       - "--collector.filesystem.fs-types-exclude=^(autofs|binfmt_misc|bpf|cgroup2?|configfs|debugfs|devpts|devtmpfs|efivarfs|fusectl|hugetlbfs|iso9660|mqueue|nsfs|overlay|proc|pstore|rpc_pipefs|securityfs|selinuxfs|squashfs|sysfs|tmpfs|tracefs)$$"
       - "--web.listen-address=0.0.0.0:9100"
       - "--path.udev.data=/host/run/udev/data"
+      - "--collector.textfile.directory=/etc/cluster-tls"
     volumes:
       - "/:/host:ro"
+      - type: bind
+        source: "./provided/tls.d/node-exporter-nats-3"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: node-exporter-nats-3
     networks:
       monitoring: {}
@@ -1034,8 +1155,15 @@ services:
       - "--collector.filesystem.fs-types-exclude=^(autofs|binfmt_misc|bpf|cgroup2?|configfs|debugfs|devpts|devtmpfs|efivarfs|fusectl|hugetlbfs|iso9660|mqueue|nsfs|overlay|proc|pstore|rpc_pipefs|securityfs|selinuxfs|squashfs|sysfs|tmpfs|tracefs)$$"
       - "--web.listen-address=0.0.0.0:9100"
       - "--path.udev.data=/host/run/udev/data"
+      - "--collector.textfile.directory=/etc/cluster-tls"
     volumes:
       - "/:/host:ro"
+      - type: bind
+        source: "./provided/tls.d/node-exporter-mon-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: node-exporter-mon-1
     networks:
       monitoring: {}
@@ -1080,8 +1208,15 @@ services:
       - "--collector.filesystem.fs-types-exclude=^(autofs|binfmt_misc|bpf|cgroup2?|configfs|debugfs|devpts|devtmpfs|efivarfs|fusectl|hugetlbfs|iso9660|mqueue|nsfs|overlay|proc|pstore|rpc_pipefs|securityfs|selinuxfs|squashfs|sysfs|tmpfs|tracefs)$$"
       - "--web.listen-address=0.0.0.0:9100"
       - "--path.udev.data=/host/run/udev/data"
+      - "--collector.textfile.directory=/etc/cluster-tls"
     volumes:
       - "/:/host:ro"
+      - type: bind
+        source: "./provided/tls.d/node-exporter-mon-2"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: node-exporter-mon-2
     networks:
       monitoring: {}
@@ -1138,6 +1273,12 @@ services:
       - "./config/prometheus-1/prometheus:/etc/prometheus:ro"
       - "./config/prometheus-1/prometheus-rules:/etc/prometheus-rules:ro"
       - "prometheus-1-data:/prometheus"
+      - type: bind
+        source: "./provided/tls.d/prometheus-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: prometheus-1
     networks:
       app: {}
@@ -1179,7 +1320,7 @@ services:
     labels:
       lurus.component: prometheus
       lurus.host: mon-1
-      lurus.config: "e2c37a115dc400e4"
+      lurus.config: "de6d5117e8a1b78a"
   prometheus-2:
     image: "prom/prometheus:v3.13.5"
     entrypoint:
@@ -1201,6 +1342,12 @@ services:
       - "./config/prometheus-2/prometheus:/etc/prometheus:ro"
       - "./config/prometheus-2/prometheus-rules:/etc/prometheus-rules:ro"
       - "prometheus-2-data:/prometheus"
+      - type: bind
+        source: "./provided/tls.d/prometheus-2"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: prometheus-2
     networks:
       app: {}
@@ -1242,7 +1389,7 @@ services:
     labels:
       lurus.component: prometheus
       lurus.host: mon-2
-      lurus.config: "4b4622ff3b7d59bc"
+      lurus.config: "849647ada3aeccc5"
   monitoring_wait:
     image: "clickhouse/clickhouse-server:26.8.36.3-alpine"
     pull_policy: never

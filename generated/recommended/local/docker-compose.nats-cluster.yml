@@ -18,6 +18,12 @@ services:
     volumes:
       - "./config/nats-1/nats:/etc/nats:ro"
       - "nats-1-data:/var/tmp"
+      - type: bind
+        source: "./provided/tls.d/nats-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: nats-1
     networks:
       data: {}
@@ -58,7 +64,9 @@ services:
     labels:
       lurus.component: nats
       lurus.host: nats-1
-      lurus.config: "5c94d50b44835287"
+      lurus.encryption: required
+      lurus.behind: "nats-proxy-1 nats-proxy-2 nats-proxy-3"
+      lurus.config: "fd302f400d7de43f"
   nats-2:
     image: "nats:2.15.4-alpine"
     user: "1000:1000"
@@ -76,6 +84,12 @@ services:
     volumes:
       - "./config/nats-2/nats:/etc/nats:ro"
       - "nats-2-data:/var/tmp"
+      - type: bind
+        source: "./provided/tls.d/nats-2"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: nats-2
     networks:
       data: {}
@@ -116,7 +130,9 @@ services:
     labels:
       lurus.component: nats
       lurus.host: nats-2
-      lurus.config: "876a0139097c6898"
+      lurus.encryption: required
+      lurus.behind: "nats-proxy-1 nats-proxy-2 nats-proxy-3"
+      lurus.config: "8d9ee6a37d4d8463"
   nats-3:
     image: "nats:2.15.4-alpine"
     user: "1000:1000"
@@ -134,6 +150,12 @@ services:
     volumes:
       - "./config/nats-3/nats:/etc/nats:ro"
       - "nats-3-data:/var/tmp"
+      - type: bind
+        source: "./provided/tls.d/nats-3"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: nats-3
     networks:
       data: {}
@@ -174,7 +196,9 @@ services:
     labels:
       lurus.component: nats
       lurus.host: nats-3
-      lurus.config: "5666a7ffa6e189c2"
+      lurus.encryption: required
+      lurus.behind: "nats-proxy-1 nats-proxy-2 nats-proxy-3"
+      lurus.config: "1ed20fc5267c9d25"
   nats-exporter-1:
     image: "natsio/prometheus-nats-exporter:0.20.3"
     user: "1000:1000"
@@ -445,6 +469,12 @@ services:
       NATS_USER: app
     volumes:
       - "./config/nats-streams/nats:/etc/nats:ro"
+      - type: bind
+        source: "./provided/tls.d/nats-streams"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     hostname: nats-streams
     networks:
       data: {}
@@ -476,7 +506,7 @@ services:
     labels:
       lurus.component: nats
       lurus.host: nats-1
-      lurus.config: "cfbb6f7c8755e602"
+      lurus.config: "c182db33518e191f"
   nats-cluster_wait:
     image: "nats:2.15.4-alpine"
     pull_policy: never

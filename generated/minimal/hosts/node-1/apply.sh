@@ -52,7 +52,8 @@ members() {
     costs() {
         if is_changed config/consul-1/agent/agent.json; then at restart renews; fi
         if is_changed config/consul-1/agent/start.sh; then at restart renews; fi
-        if is_changed config/consul-1/on-node-1/services.json; then at reload docker exec lurus-minimal-consul-1-1 consul reload; fi
+        if is_changed config/consul-1/on-node-1/services.json; then at reload docker exec lurus-minimal-consul-1-1 sh -c 'kill -HUP 1'; fi
+        if is_changed provided/tls.d/consul-1/tls.crt; then at reload docker exec lurus-minimal-consul-1-1 sh -c 'kill -HUP 1'; fi
     }
     visit
     member etcd-1 stores server
@@ -62,6 +63,7 @@ members() {
     member nats-1 stores server
     has_peers=yes
     store=nats checked_on='node-1'
+    costs() { if is_changed provided/tls.d/nats-1/tls.crt; then at reload docker exec lurus-minimal-nats-1-1 sh /etc/nats/tls.sh; fi; }
     visit
     member nats-exporter-1 stores server
     visit
@@ -88,7 +90,7 @@ case \$(curl -sS -o /dev/null -w '%{http_code}' --max-time 4 \"\$rest/leader\") 
 503) exit 1 ;;
 esac
 done
-exit 75" sh http://10.0.1.11:8008; }
+exit 75" sh https://10.0.1.11:8008; }
     switch_over() { docker exec lurus-minimal-pg-1-1 sh -c 'set -eu
 member=$1
 shift
@@ -121,7 +123,7 @@ answer=$(printf '\''user = "patroni:%s"\n'\'' "$(printf %s "$PATRONI_RESTAPI_PAS
 curl -sS --config - --max-time 60 --data "{\"leader\": \"$member\"}" "$rest/switchover" 2>&1) || true
 fi
 sleep 1
-done' sh pg-1 http://10.0.1.11:8008; }
+done' sh pg-1 https://10.0.1.11:8008; }
     costs() {
         if is_changed config/pg-1/patroni/contents.json; then
             if takes_key owners.database.lurus_provider.provider; then :; fi
@@ -239,6 +241,7 @@ done' sh pg-1 http://10.0.1.11:8008; }
             if takes_key bootstrap; then :; fi
             if has_other_keys; then at reload docker exec lurus-minimal-pg-1-1 sh -c 'kill -HUP 1'; fi
         fi
+        if is_changed provided/tls.d/pg-1/tls.crt; then at reload docker exec lurus-minimal-pg-1-1 sh /etc/patroni/tls.sh sh -c 'kill -HUP 1'; fi
     }
     visit
     member pg-exporter-1 stores server
@@ -253,7 +256,10 @@ done' sh pg-1 http://10.0.1.11:8008; }
     visit
     member pgbouncer-1 stores server
     settles=5
-    costs() { if is_changed config/pgbouncer-1/pgbouncer/pgbouncer.ini; then at reload docker exec lurus-minimal-pgbouncer-1-1 sh -c 'kill -HUP 1'; fi; }
+    costs() {
+        if is_changed config/pgbouncer-1/pgbouncer/pgbouncer.ini; then at reload docker exec lurus-minimal-pgbouncer-1-1 sh -c 'kill -HUP 1'; fi
+        if is_changed provided/tls.d/pgbouncer-1/tls.crt; then at reload docker exec lurus-minimal-pgbouncer-1-1 sh -c 'kill -HUP 1'; fi
+    }
     visit
     member pgbouncer-exporter-1 stores server
     visit
@@ -268,7 +274,7 @@ done' sh pg-1 http://10.0.1.11:8008; }
     member redis-1 stores server
     has_peers=yes
     store=redis checked_on='node-1'
-    is_primary() { docker exec lurus-minimal-redis-1-1 sh -c 'case $(redis-cli -p 7001 role) in master*) ;; slave*) exit 1 ;; *) exit 75 ;; esac'; }
+    is_primary() { docker exec lurus-minimal-redis-1-1 sh -c 'case $(redis-cli --tls --cacert /etc/cluster-tls/ca.crt -p 7501 role) in master*) ;; slave*) exit 1 ;; *) exit 75 ;; esac'; }
     switch_over() { docker exec lurus-minimal-redis-1-1 sh -c 'set -eu
 port=$1
 shift
@@ -302,7 +308,7 @@ sleep 1
 has_slots || exit 0
 done
 echo '\''no replica has taken over: none is connected and up to date'\'' >&2
-exit 1' sh 7001 redis-cli; }
+exit 1' sh 7501 redis-cli --tls --cacert /etc/cluster-tls/ca.crt; }
     switch_back() { docker exec lurus-minimal-redis-1-1 sh -c "set -eu
 port=\$1
 shift
@@ -326,16 +332,17 @@ if is role:master; then exit 0; fi
 done
 fi
 sleep 1
-done" sh 7001 redis-cli; }
+done" sh 7501 redis-cli --tls --cacert /etc/cluster-tls/ca.crt; }
     costs() {
         if is_changed config/redis-1/redis/redis.conf; then at restart renews; fi
         if is_changed config/redis-1/redis/start.sh; then at restart renews; fi
+        if is_changed provided/tls.d/redis-1/tls.crt; then at reload docker exec lurus-minimal-redis-1-1 sh -c "redis-cli -e --tls --insecure -h \$(awk '\$1 == \"bind\" { print \$2 }' /etc/redis/redis.conf) -p \$(awk '\$1 == \"tls-port\" { print \$2 }' /etc/redis/redis.conf) config set tls-cert-file /etc/cluster-tls/tls.crt"; fi
     }
     visit
     member redis-5 stores server
     has_peers=yes
     store=redis checked_on='node-1'
-    is_primary() { docker exec lurus-minimal-redis-5-1 sh -c 'case $(redis-cli -p 7005 role) in master*) ;; slave*) exit 1 ;; *) exit 75 ;; esac'; }
+    is_primary() { docker exec lurus-minimal-redis-5-1 sh -c 'case $(redis-cli --tls --cacert /etc/cluster-tls/ca.crt -p 7505 role) in master*) ;; slave*) exit 1 ;; *) exit 75 ;; esac'; }
     switch_over() { docker exec lurus-minimal-redis-5-1 sh -c 'set -eu
 port=$1
 shift
@@ -369,10 +376,11 @@ sleep 1
 has_slots || exit 0
 done
 echo '\''no replica has taken over: none is connected and up to date'\'' >&2
-exit 1' sh 7005 redis-cli; }
+exit 1' sh 7505 redis-cli --tls --cacert /etc/cluster-tls/ca.crt; }
     costs() {
         if is_changed config/redis-5/redis/redis.conf; then at restart renews; fi
         if is_changed config/redis-5/redis/start.sh; then at restart renews; fi
+        if is_changed provided/tls.d/redis-5/tls.crt; then at reload docker exec lurus-minimal-redis-5-1 sh -c "redis-cli -e --tls --insecure -h \$(awk '\$1 == \"bind\" { print \$2 }' /etc/redis/redis.conf) -p \$(awk '\$1 == \"tls-port\" { print \$2 }' /etc/redis/redis.conf) config set tls-cert-file /etc/cluster-tls/tls.crt"; fi
     }
     visit
     member redis-exporter-1 stores server
@@ -461,17 +469,17 @@ migrations() { :; }
 gates() {
     gate check consul-1 'consul to pass its check (every server is a healthy voter, and one is the leader)' "docker exec lurus-minimal-consul-1-1 sh -c 'curl -sS -m 20 \$CONSUL_HTTP_ADDR/v1/operator/autopilot/health | jq -Rrs \"\$0\"' '(fromjson? | .Servers[] | \"\\(.Name) leader=\\(.Leader) voter=\\(.Voter) healthy=\\(.Healthy)\") // .'" '2 [0-9A-Za-z.-]+ leader=false voter=true healthy=true' '1 [0-9A-Za-z.-]+ leader=true voter=true healthy=true'
     gate check consul-1 'consul to pass its check (the services are registered)' 'docker exec lurus-minimal-consul-1-1 consul catalog services' '1 consul'
-    gate check etcd-1 'etcd to pass its check (all members are healthy)' 'docker exec lurus-minimal-etcd-1-1 etcdctl --endpoints=http://10.0.1.11:2379 endpoint health --cluster --write-out=fields' '3 "Health" : true'
+    gate check etcd-1 'etcd to pass its check (all members are healthy)' 'docker exec lurus-minimal-etcd-1-1 etcdctl --endpoints=https://10.0.1.11:2379 endpoint health --cluster --write-out=fields' '3 "Health" : true'
     gate check nats-1 'nats to pass its check (there is a meta leader that counts all servers)' "docker exec lurus-minimal-nats-1-1 sh -c 'if [ -e /etc/nats/check.sh ]; then sh /etc/nats/check.sh servers 3; else wget -q -O /dev/null http://10.0.1.11:8222/healthz && echo ok; fi'" '1 ok'
     gate check nats-1 'nats to pass its check (each stream has a leader and current replicas)' "docker exec lurus-minimal-nats-1-1 sh -c 'if [ -e /etc/nats/check.sh ]; then sh /etc/nats/check.sh replicas; else wget -q -O /dev/null http://10.0.1.11:8222/healthz && echo ok; fi'" '1 ok'
     gate check node-exporter-node-1 'node-exporter to pass its check (host metrics are available)' "docker exec lurus-minimal-node-exporter-node-1-1 sh -c 'wget -q -O - http://10.0.2.11:9100/metrics | grep ^node_load1'" '1 node_load1.*'
     gate check pg-1 'pg to pass its check (one member is the primary, and the others stream from it)' "docker exec lurus-minimal-pg-1-1 sh -c 'json=\$(patronictl -c /etc/patroni/patroni.yml list -f json) && python3 -c \"\$0\" \"\$json\"' 'import json, sys; [print(m[\"Member\"], m[\"Role\"], m[\"State\"], \"lag\", min((m[k] for k in m if \"Lag\" in k and type(m[k]) is int), default=\"unknown\")) for m in json.loads(sys.argv[1])]'" '2 [0-9A-Za-z.-]+ (.*)?streaming lag 0' '1 [0-9A-Za-z.-]+ Leader running.*'
-    gate check-all pg-1 'pg to pass its check (no member waits for a restart, and automatic failover is not paused)' "docker exec lurus-minimal-pg-1-1 sh -c 'json=\$(curl -fsS http://10.0.1.11:8008/cluster) && python3 -c \"\$0\" \"\$json\"' 'import json, sys; c = json.loads(sys.argv[1]); print(\"restarts:\", [m[\"name\"] for m in c[\"members\"] if m.get(\"pending_restart\")], \"paused:\", c.get(\"pause\", False))'" '1 restarts: \[\] paused: False'
-    gate check pg-1 'pg to pass its check (a standby confirms commits)' "docker exec lurus-minimal-pg-1-1 sh -c 'json=\$(curl -fsS http://10.0.1.11:8008/cluster) && python3 -c \"\$0\" \"\$json\"' 'import json, sys; [print(m[\"name\"], m[\"role\"]) for m in json.loads(sys.argv[1])[\"members\"] if m[\"role\"] in (\"sync_standby\", \"quorum_standby\")]'" '1 .*_standby'
+    gate check-all pg-1 'pg to pass its check (no member waits for a restart, and automatic failover is not paused)' "docker exec lurus-minimal-pg-1-1 sh -c 'json=\$(curl -fsS https://10.0.1.11:8008/cluster) && python3 -c \"\$0\" \"\$json\"' 'import json, sys; c = json.loads(sys.argv[1]); print(\"restarts:\", [m[\"name\"] for m in c[\"members\"] if m.get(\"pending_restart\")], \"paused:\", c.get(\"pause\", False))'" '1 restarts: \[\] paused: False'
+    gate check pg-1 'pg to pass its check (a standby confirms commits)' "docker exec lurus-minimal-pg-1-1 sh -c 'json=\$(curl -fsS https://10.0.1.11:8008/cluster) && python3 -c \"\$0\" \"\$json\"' 'import json, sys; [print(m[\"name\"], m[\"role\"]) for m in json.loads(sys.argv[1])[\"members\"] if m[\"role\"] in (\"sync_standby\", \"quorum_standby\")]'" '1 .*_standby'
     gate check haproxy-1 'haproxy to pass its check (every instance knows the primary)' "docker exec lurus-minimal-haproxy-1-1 sh -c 'wget -q -O - http://10.0.1.11:8404/metrics | grep server_status | grep UP'" '1 haproxy_server_status\{proxy="postgres_ro",server="[0-9A-Za-z.-]+",state="UP"\} 0' '2 haproxy_server_status\{proxy="postgres_ro",server="[0-9A-Za-z.-]+",state="UP"\} 1' '2 haproxy_server_status\{proxy="postgres_rw",server="[0-9A-Za-z.-]+",state="UP"\} 0' '1 haproxy_server_status\{proxy="postgres_rw",server="[0-9A-Za-z.-]+",state="UP"\} 1'
     gate check pgbouncer-1 'pgbouncer to pass its check (the primary accepts direct connections)' "docker exec lurus-minimal-pgbouncer-1-1 sh -c 'pg_isready -h 10.0.1.11 -p 5000 && echo ok'" '1 ok'
-    gate check redis-1 'redis to pass its check (all members agree, and every slot has a master)' "docker exec lurus-minimal-redis-1-1 sh -c 'redis-cli --cluster check 127.0.0.1:7001 && echo ok'" '1 ok'
-    gate check redis-1 'redis to pass its check (the cluster is healthy)' 'docker exec lurus-minimal-redis-1-1 redis-cli -p 7001 cluster info' '1 cluster_slots_assigned:16384' '1 cluster_slots_ok:16384' '1 cluster_state:ok'
+    gate check redis-1 'redis to pass its check (all members agree, and every slot has a master)' "docker exec lurus-minimal-redis-1-1 sh -c 'redis-cli --tls --cacert /etc/cluster-tls/ca.crt --cluster check 127.0.0.1:7501 && echo ok'" '1 ok'
+    gate check redis-1 'redis to pass its check (the cluster is healthy)' 'docker exec lurus-minimal-redis-1-1 redis-cli --tls --cacert /etc/cluster-tls/ca.crt -p 7501 cluster info' '1 cluster_slots_assigned:16384' '1 cluster_slots_ok:16384' '1 cluster_state:ok'
     gate check-all caddy-1 'caddy to pass its check (its upstream services are healthy)' "docker exec lurus-minimal-caddy-1-1 sh -c 'wget -q -O - http://10.0.0.11:9180/metrics | grep ^caddy_reverse_proxy_upstreams_healthy | grep -v tcp/'" '1 caddy_reverse_proxy_upstreams_healthy\{upstream=".*"\} 1'
     gate check-all prometheus-1 'prometheus to pass its check (every scrape target is up)' "docker exec lurus-minimal-prometheus-1-1 promtool query instant --format=json http://10.0.2.11:9090 'up == 0'" '1 \[\]'
 }
@@ -499,17 +507,17 @@ fixed_values() {
     fixed '`database` of clickhouse' lurus_logs
     fixed '`disk` of clickhouse' 10GiB
     fixed '`retention` of clickhouse' 30d
-    fixed 'the encryption of clickhouse' 'off '
-    fixed 'the members of clickhouse' 5efb3705719af99d
+    fixed 'the encryption of clickhouse' 'required '
+    fixed 'the members of clickhouse' d8c10a8ca077808e
     fixed 'the version of clickhouse' clickhouse-server:26.8-alpine
     fixed 'the volumes of clickhouse' data
     fixed '`datacenter` of consul' dc1
-    fixed 'the encryption of consul' 'off '
-    fixed 'the members of consul' 4354f3059a4baa4b
+    fixed 'the encryption of consul' 'required '
+    fixed 'the members of consul' 14710520da01d510
     fixed 'the version of consul' consul:2.1
     fixed 'the volumes of consul' data
-    fixed 'the encryption of etcd' 'off '
-    fixed 'the members of etcd' 4d58eb17ffec34ec
+    fixed 'the encryption of etcd' 'required certificate'
+    fixed 'the members of etcd' a3ed3a1ad6193a74
     fixed 'the version of etcd' etcd:v3.5
     fixed 'the volumes of etcd' data
     fixed '`disk` of federation' 10GiB
@@ -524,24 +532,25 @@ fixed_values() {
     fixed 'the volumes of grafana' data
     fixed '`stream` of nats' 'EVENTS (events.>, log.write, 3 replicas, 512MiB)'
     fixed '`stream` of nats' 'USAGE (usage.>, billing.usage, 3 replicas, 512MiB)'
-    fixed 'the encryption of nats' 'off '
+    fixed 'the encryption of nats' 'required '
     fixed 'the members of nats' 0b05ad8327f317a0
     fixed 'the version of nats' nats:2.15-alpine
     fixed 'the volumes of nats' data
     fixed '`database` of pg' 'lurus_billing '
     fixed '`database` of pg' 'lurus_provider '
-    fixed 'the encryption of pg' 'off '
+    fixed 'the encryption of pg' 'required '
     fixed 'the members of pg' a8b123bcf15cb16f
     fixed 'the version of pg' 'postgres:16-bookworm postgres:16-bookworm 4'
     fixed 'the volumes of pg' data
+    fixed 'the encryption of pgbouncer' 'required '
     fixed '`disk` of prometheus' 10GiB
     fixed '`retention` of prometheus' 15d
     fixed 'the encryption of prometheus' 'off '
     fixed 'the members of prometheus' 84a6402044f109d1
     fixed 'the version of prometheus' prometheus:v3.13
     fixed 'the volumes of prometheus' data
-    fixed 'the encryption of redis' 'off '
-    fixed 'the members of redis' 7eb65382e08db543
+    fixed 'the encryption of redis' 'required '
+    fixed 'the members of redis' 735c125cd25beb5c
     fixed 'the version of redis' redis:7.2-alpine
     fixed 'the volumes of redis' data
     fixed 'the key NEW_API_CRYPTO_SECRET of the cluster' ''

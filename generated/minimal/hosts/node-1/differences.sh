@@ -89,7 +89,7 @@ find minimal/system -type f | sort | while IFS= read -r file; do
     cmp -s "$file" "$path" || grep -qsxF "$path" /opt/lurus/minimal.state/left-alone || echo "$path differs from the committed one"
 done
 
-said=$(timeout 60 docker compose -p lurus-minimal exec -T etcd-1 etcdctl --endpoints=http://10.0.1.11:2379,http://10.0.1.12:2379,http://10.0.1.13:2379 alarm list) ||
+said=$(timeout 60 docker compose -p lurus-minimal exec -T etcd-1 etcdctl --endpoints=https://10.0.1.11:2379,https://10.0.1.12:2379,https://10.0.1.13:2379 alarm list) ||
     said='etcd alarms cannot be compared'
 printf '%s\n' "$said" | sed -n '/./s/^/etcd: /p'
 
@@ -255,7 +255,7 @@ said=$(timeout 60 docker compose -p lurus-minimal exec -T nginx-1 sh -c '[ ! -e 
     said='the upstreams of nginx-1 cannot be compared'
 printf '%s\n' "$said" | sed -n '/./s/^/nginx: /p'
 
-said=$(timeout 60 docker compose -p lurus-minimal exec -T redis-1 env 'HOSTS=node-1 node-3 node-2 node-1 node-3 node-2' sh /etc/redis/compare.sh redis-1=10.0.1.11:7001,redis-4=10.0.1.13:7004 redis-2=10.0.1.12:7002,redis-5=10.0.1.11:7005 redis-3=10.0.1.13:7003,redis-6=10.0.1.12:7006) ||
-    said=$(timeout 60 docker compose -p lurus-minimal exec -T redis-5 env 'HOSTS=node-1 node-3 node-2 node-1 node-3 node-2' sh /etc/redis/compare.sh redis-1=10.0.1.11:7001,redis-4=10.0.1.13:7004 redis-2=10.0.1.12:7002,redis-5=10.0.1.11:7005 redis-3=10.0.1.13:7003,redis-6=10.0.1.12:7006) ||
+said=$(timeout 60 docker compose -p lurus-minimal exec -T redis-1 env 'HOSTS=node-1 node-3 node-2 node-1 node-3 node-2' sh /etc/redis/compare.sh redis-1=10.0.1.11:7501,redis-4=10.0.1.13:7504 redis-2=10.0.1.12:7502,redis-5=10.0.1.11:7505 redis-3=10.0.1.13:7503,redis-6=10.0.1.12:7506) ||
+    said=$(timeout 60 docker compose -p lurus-minimal exec -T redis-5 env 'HOSTS=node-1 node-3 node-2 node-1 node-3 node-2' sh /etc/redis/compare.sh redis-1=10.0.1.11:7501,redis-4=10.0.1.13:7504 redis-2=10.0.1.12:7502,redis-5=10.0.1.11:7505 redis-3=10.0.1.13:7503,redis-6=10.0.1.12:7506) ||
     said='Redis slots, roles, users and settings cannot be compared'
 printf '%s\n' "$said" | sed -n '/./s/^/redis: /p'

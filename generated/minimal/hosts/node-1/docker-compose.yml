@@ -44,10 +44,9 @@ services:
     ulimits:
       nofile: 1024
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.alertmanager-1
     labels:
       lurus.component: alertmanager
       lurus.host: node-1
@@ -61,15 +60,21 @@ services:
       - sh
       - /app/placeholder.sh
     environment:
-      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:4223"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:5000/lurus_billing?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:5001/lurus_billing?sslmode=disable"
+      NATS_URL: "tls://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@node-1-data:4223"
+      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@node-1-data:5000/lurus_billing?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
+      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@node-1-data:5001/lurus_billing?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       PORT: "18120"
-      REDIS_ADDRS: "10.0.1.11:7001,10.0.1.12:7002,10.0.1.13:7003,10.0.1.13:7004,10.0.1.11:7005,10.0.1.12:7006"
+      REDIS_ADDRS: "node-1-data:7501,node-2-data:7502,node-3-data:7503,node-3-data:7504,node-1-data:7505,node-2-data:7506"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
-      REDIS_TLS: "false"
-      SSL_CERT_FILE: ""
+      REDIS_TLS: "true"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
+      - type: bind
+        source: "./provided/tls.d/billing-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
       - type: bind
         source: "./config/billing-1/app/placeholder.sh"
         target: /app/placeholder.sh
@@ -77,6 +82,12 @@ services:
         bind:
           create_host_path: false
     network_mode: host
+    hostname: node-1
+    extra_hosts:
+      - "node-1-data:10.0.1.11"
+      - "node-1:10.0.0.11"
+      - "node-2-data:10.0.1.12"
+      - "node-3-data:10.0.1.13"
     healthcheck:
       test:
         - CMD
@@ -105,10 +116,9 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.billing-1
     labels:
       lurus.component: billing
       lurus.host: node-1
@@ -152,10 +162,9 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.caddy-1
     labels:
       lurus.component: caddy
       lurus.host: node-1
@@ -172,17 +181,24 @@ services:
       CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run cargo xtask secrets minimal}"
       CONSUL_HTTP_ADDR: "127.0.0.1:8500"
       GOMEMLIMIT: "483183819B"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
       - "./config/consul-1/agent:/etc/consul/agent:ro"
       - "./config/consul-1/on-node-1:/etc/consul/on-node-1:ro"
       - "consul-1-data:/consul/data"
+      - type: bind
+        source: "./provided/tls.d/consul-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
         - CMD
         - sh
         - "-c"
-        - "wget -q -T 3 -O - http://10.0.1.11:8500/v1/status/leader | grep -q :"
+        - "wget -q -T 3 -O - http://127.0.0.1:8500/v1/status/leader | grep -q :"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -200,26 +216,26 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.consul-1
     labels:
       lurus.component: consul
       lurus.host: node-1
-      lurus.config: "e18fcc35841f5471"
+      lurus.encryption: required
+      lurus.config: "35c57f33d263ec23"
   etcd-1:
     image: "quay.io/coreos/etcd:v3.5.37"
     command:
       - etcd
       - "--name=etcd-1"
       - "--data-dir=/var/lib/etcd/data"
-      - "--listen-peer-urls=http://10.0.1.11:2380"
-      - "--initial-advertise-peer-urls=http://10.0.1.11:2380"
-      - "--listen-client-urls=http://10.0.1.11:2379"
-      - "--advertise-client-urls=http://10.0.1.11:2379"
+      - "--listen-peer-urls=https://10.0.1.11:2382"
+      - "--initial-advertise-peer-urls=https://10.0.1.11:2382"
+      - "--listen-client-urls=https://10.0.1.11:2379"
+      - "--advertise-client-urls=https://10.0.1.11:2379"
       - "--listen-metrics-urls=http://10.0.1.11:2381"
-      - "--initial-cluster=etcd-1=http://10.0.1.11:2380,etcd-2=http://10.0.1.12:2380,etcd-3=http://10.0.1.13:2380"
+      - "--initial-cluster=etcd-1=https://10.0.1.11:2382,etcd-2=https://10.0.1.12:2382,etcd-3=https://10.0.1.13:2382"
       - "--initial-cluster-state=new"
       - "--initial-cluster-token=minimal-etcd"
       - "--heartbeat-interval=100"
@@ -227,14 +243,32 @@ services:
       - "--auto-compaction-mode=periodic"
       - "--auto-compaction-retention=3600s"
       - "--quota-backend-bytes=2147483648"
+      - "--cert-file=/etc/cluster-tls/tls.crt"
+      - "--key-file=/etc/cluster-tls/tls.key"
+      - "--peer-cert-file=/etc/cluster-tls/tls.crt"
+      - "--peer-key-file=/etc/cluster-tls/tls.key"
+      - "--peer-trusted-ca-file=/etc/cluster-tls/ca.crt"
+      - "--peer-client-cert-auth"
+      - "--trusted-ca-file=/etc/cluster-tls/ca.crt"
+      - "--client-cert-auth"
+    environment:
+      ETCDCTL_CACERT: /etc/cluster-tls/ca.crt
+      ETCDCTL_CERT: /etc/cluster-tls/tls.crt
+      ETCDCTL_KEY: /etc/cluster-tls/tls.key
     volumes:
       - "etcd-1-data:/var/lib/etcd"
+      - type: bind
+        source: "./provided/tls.d/etcd-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
         - CMD
         - etcdctl
-        - "--endpoints=http://10.0.1.11:2379"
+        - "--endpoints=https://10.0.1.11:2379"
         - "--command-timeout=4s"
         - endpoint
         - health
@@ -253,13 +287,14 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.etcd-1
     labels:
       lurus.component: etcd
       lurus.host: node-1
+      lurus.encryption: required
+      lurus.client-auth: certificate
   gateway-1:
     image: "busybox:1.37.0"
     user: "10001:10001"
@@ -267,15 +302,21 @@ services:
       - sh
       - /app/placeholder.sh
     environment:
-      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:4223"
-      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:5000/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:5001/lurus_provider?sslmode=disable"
+      NATS_URL: "tls://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@node-1-data:4223"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@node-1-data:5000/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@node-1-data:5001/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       PORT: "18100"
-      REDIS_ADDRS: "10.0.1.11:7001,10.0.1.12:7002,10.0.1.13:7003,10.0.1.13:7004,10.0.1.11:7005,10.0.1.12:7006"
+      REDIS_ADDRS: "node-1-data:7501,node-2-data:7502,node-3-data:7503,node-3-data:7504,node-1-data:7505,node-2-data:7506"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
-      REDIS_TLS: "false"
-      SSL_CERT_FILE: ""
+      REDIS_TLS: "true"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
+      - type: bind
+        source: "./provided/tls.d/gateway-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
       - type: bind
         source: "./config/gateway-1/app-f53b52ad/placeholder.sh"
         target: /app/placeholder.sh
@@ -289,6 +330,12 @@ services:
         bind:
           create_host_path: false
     network_mode: host
+    hostname: node-1
+    extra_hosts:
+      - "node-1-data:10.0.1.11"
+      - "node-1:10.0.0.11"
+      - "node-2-data:10.0.1.12"
+      - "node-3-data:10.0.1.13"
     healthcheck:
       test:
         - CMD
@@ -321,10 +368,9 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.gateway-1
     labels:
       lurus.component: gateway
       lurus.host: node-1
@@ -336,15 +382,21 @@ services:
       - sh
       - /app/placeholder.sh
     environment:
-      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:4223"
-      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:5000/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:5001/lurus_provider?sslmode=disable"
+      NATS_URL: "tls://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@node-1-data:4223"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@node-1-data:5000/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@node-1-data:5001/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       PORT: "18101"
-      REDIS_ADDRS: "10.0.1.11:7001,10.0.1.12:7002,10.0.1.13:7003,10.0.1.13:7004,10.0.1.11:7005,10.0.1.12:7006"
+      REDIS_ADDRS: "node-1-data:7501,node-2-data:7502,node-3-data:7503,node-3-data:7504,node-1-data:7505,node-2-data:7506"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
-      REDIS_TLS: "false"
-      SSL_CERT_FILE: ""
+      REDIS_TLS: "true"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
+      - type: bind
+        source: "./provided/tls.d/gateway-2"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
       - type: bind
         source: "./config/gateway-2/app-f53b52ad/placeholder.sh"
         target: /app/placeholder.sh
@@ -358,6 +410,12 @@ services:
         bind:
           create_host_path: false
     network_mode: host
+    hostname: node-1
+    extra_hosts:
+      - "node-1-data:10.0.1.11"
+      - "node-1:10.0.0.11"
+      - "node-2-data:10.0.1.12"
+      - "node-3-data:10.0.1.13"
     healthcheck:
       test:
         - CMD
@@ -390,10 +448,9 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.gateway-2
     labels:
       lurus.component: gateway
       lurus.host: node-1
@@ -411,6 +468,12 @@ services:
       SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run cargo xtask secrets minimal}"
     volumes:
       - "./config/haproxy-1/haproxy:/etc/haproxy:ro"
+      - type: bind
+        source: "./provided/tls.d/haproxy-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
@@ -440,10 +503,9 @@ services:
     ulimits:
       nofile: 4512
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.haproxy-1
     labels:
       lurus.component: haproxy
       lurus.host: node-1
@@ -454,17 +516,23 @@ services:
       - sh
       - /app/placeholder.sh
     environment:
-      CLICKHOUSE_DSN: "clickhouse://writer:${CLICKHOUSE_WRITER_PASSWORD:?run cargo xtask secrets minimal}@10.0.2.13:9000/logs"
-      CLICKHOUSE_OWNER_DSN: "clickhouse://lurus_logs:${CLICKHOUSE_OWNER_LURUS_LOGS_PASSWORD:?run cargo xtask secrets minimal}@10.0.2.13:9000/lurus_logs"
-      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:4223"
-      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:5000/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:5001/lurus_provider?sslmode=disable"
+      CLICKHOUSE_DSN: "clickhouse://writer:${CLICKHOUSE_WRITER_PASSWORD:?run cargo xtask secrets minimal}@node-3-monitoring:9440/logs?secure=true"
+      CLICKHOUSE_OWNER_DSN: "clickhouse://lurus_logs:${CLICKHOUSE_OWNER_LURUS_LOGS_PASSWORD:?run cargo xtask secrets minimal}@node-3-monitoring:9440/lurus_logs?secure=true"
+      NATS_URL: "tls://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@node-1-data:4223"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@node-1-data:5000/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@node-1-data:5001/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       PORT: "18130"
-      REDIS_ADDRS: "10.0.1.11:7001,10.0.1.12:7002,10.0.1.13:7003,10.0.1.13:7004,10.0.1.11:7005,10.0.1.12:7006"
+      REDIS_ADDRS: "node-1-data:7501,node-2-data:7502,node-3-data:7503,node-3-data:7504,node-1-data:7505,node-2-data:7506"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
-      REDIS_TLS: "false"
-      SSL_CERT_FILE: ""
+      REDIS_TLS: "true"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
+      - type: bind
+        source: "./provided/tls.d/log-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
       - type: bind
         source: "./config/log-1/app/placeholder.sh"
         target: /app/placeholder.sh
@@ -472,6 +540,13 @@ services:
         bind:
           create_host_path: false
     network_mode: host
+    hostname: node-1
+    extra_hosts:
+      - "node-1-data:10.0.1.11"
+      - "node-1:10.0.0.11"
+      - "node-2-data:10.0.1.12"
+      - "node-3-data:10.0.1.13"
+      - "node-3-monitoring:10.0.2.13"
     healthcheck:
       test:
         - CMD
@@ -500,10 +575,9 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.log-1
     labels:
       lurus.component: log
       lurus.host: node-1
@@ -525,6 +599,12 @@ services:
     volumes:
       - "./config/nats-1/nats:/etc/nats:ro"
       - "nats-1-data:/var/tmp"
+      - type: bind
+        source: "./provided/tls.d/nats-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
@@ -554,14 +634,14 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.nats-1
     labels:
       lurus.component: nats
       lurus.host: node-1
-      lurus.config: "36ceddd371812a10"
+      lurus.encryption: required
+      lurus.config: "88b0d99807b74eff"
   nats-exporter-1:
     image: "natsio/prometheus-nats-exporter:0.20.3"
     user: "1000:1000"
@@ -585,10 +665,9 @@ services:
     ulimits:
       nofile: 1024
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.nats-exporter-1
     labels:
       lurus.component: nats
       lurus.host: node-1
@@ -633,10 +712,9 @@ services:
     ulimits:
       nofile: 4512
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.nats-proxy-1
     labels:
       lurus.component: nats-proxy
       lurus.host: node-1
@@ -652,6 +730,12 @@ services:
       NATS_USER: app
     volumes:
       - "./config/nats-streams/nats:/etc/nats:ro"
+      - type: bind
+        source: "./provided/tls.d/nats-streams"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     depends_on:
       nats-1:
@@ -670,14 +754,13 @@ services:
     ulimits:
       nofile: 1024
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.nats-streams
     labels:
       lurus.component: nats
       lurus.host: node-1
-      lurus.config: "b3e785cc2180104c"
+      lurus.config: "4830d736f9f3d6b9"
   new-api-1:
     image: "calciumion/new-api:v1.0.0-rc.51"
     user: "1000:1000"
@@ -693,11 +776,22 @@ services:
       SESSION_COOKIE_TRUSTED_URL: "https://api.lurus.cn"
       SESSION_SECRET: "${NEW_API_SESSION_SECRET:?run cargo xtask secrets minimal}"
       SHUTDOWN_TIMEOUT_SECONDS: "300"
-      SQL_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:6432/lurus_provider?sslmode=disable"
+      SQL_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@node-1-data:6432/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       SQL_MAX_IDLE_CONNS: "10"
       SQL_MAX_OPEN_CONNS: "50"
       SYNC_FREQUENCY: "60"
+    volumes:
+      - type: bind
+        source: "./provided/tls.d/new-api-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
+    hostname: node-1
+    extra_hosts:
+      - "node-1-data:10.0.1.11"
+      - "node-1:10.0.0.11"
     healthcheck:
       test:
         - CMD
@@ -730,10 +824,9 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.new-api-1
     labels:
       lurus.component: new-api
       lurus.host: node-1
@@ -783,10 +876,9 @@ services:
     ulimits:
       nofile: 9216
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.nginx-1
     labels:
       lurus.component: nginx
       lurus.host: node-1
@@ -808,10 +900,9 @@ services:
     ulimits:
       nofile: 1024
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.nginx-exporter-1
     labels:
       lurus.component: nginx
       lurus.host: node-1
@@ -853,10 +944,9 @@ services:
     ulimits:
       nofile: 1024
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.node-exporter-node-1
     labels:
       lurus.component: node-exporter
       lurus.host: node-1
@@ -875,12 +965,17 @@ services:
       - sh
       - /etc/pgbackrest/start.sh
       - sh
+      - /etc/patroni/tls.sh
+      - sh
       - /etc/patroni/start.sh
       - patroni
       - /etc/patroni/patroni.yml
     environment:
+      CURL_CA_BUNDLE: /etc/cluster-tls/ca.crt
       LINK_ADDRESS: "10.0.1.11"
       LINK_SECRET: "${BACKUPS_LINK:?run cargo xtask secrets minimal}"
+      PATRONI_ETCD3_CERT: /etc/cluster-tls/tls.crt
+      PATRONI_ETCD3_KEY: /etc/cluster-tls/tls.key
       PATRONI_REPLICATION_PASSWORD: "${PG_REPLICATION_PASSWORD:?run cargo xtask secrets minimal}"
       PATRONI_RESTAPI_PASSWORD: "${PG_REST_PASSWORD:?run cargo xtask secrets minimal}"
       PATRONI_REWIND_PASSWORD: "${PG_REWIND_PASSWORD:?run cargo xtask secrets minimal}"
@@ -897,13 +992,19 @@ services:
       - "./config/pg-1/pgbackrest:/mnt/config/etc/pgbackrest:ro"
       - "./lib/pgbackrest:/mnt/lib/etc/pgbackrest:ro"
       - "pg-1-data:/var/lib/postgresql/data"
+      - type: bind
+        source: "./provided/tls.d/pg-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
         - CMD
         - sh
         - "-c"
-        - "curl -fsS -o /dev/null --max-time 4 http://10.0.1.11:8008/liveness && ! find /var/lib/postgresql/data/pgdata/postmaster.pid -mmin +2 -exec sed -n 's/^starting.*/PostgreSQL is still starting up, and refuses every client/p' {} + 2>/dev/null | grep . >&2"
+        - "curl -fsS -o /dev/null --max-time 4 https://10.0.1.11:8008/liveness && ! find /var/lib/postgresql/data/pgdata/postmaster.pid -mmin +2 -exec sed -n 's/^starting.*/PostgreSQL is still starting up, and refuses every client/p' {} + 2>/dev/null | grep . >&2"
       interval: "45s"
       timeout: "5s"
       retries: 1
@@ -926,24 +1027,30 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.pg-1
     labels:
       lurus.component: pg
       lurus.host: node-1
-      lurus.config: "0931f97ee4515844"
+      lurus.encryption: required
+      lurus.config: "05bb662f959b0ea0"
   pg-exporter-1:
     image: "quay.io/prometheuscommunity/postgres-exporter:v0.20.1"
     command:
       - "--web.listen-address=10.0.1.11:9187"
       - "--extend.query-path=/etc/postgres-exporter/queries.yml"
     environment:
-      DATA_SOURCE_NAME: "postgresql://monitor@10.0.1.11:5432/postgres?sslmode=disable"
+      DATA_SOURCE_NAME: "postgresql://monitor@10.0.1.11:5432/postgres?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       PGPASSWORD: "${PG_MONITOR_PASSWORD:?run cargo xtask secrets minimal}"
     volumes:
       - "./config/pg-exporter-1/postgres-exporter:/etc/postgres-exporter:ro"
+      - type: bind
+        source: "./provided/tls.d/pg-exporter-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
@@ -970,10 +1077,9 @@ services:
     ulimits:
       nofile: 1024
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.pg-exporter-1
     labels:
       lurus.component: pg
       lurus.host: node-1
@@ -990,6 +1096,12 @@ services:
       SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run cargo xtask secrets minimal}"
     volumes:
       - "./config/pgbouncer-1/pgbouncer:/etc/pgbouncer:ro"
+      - type: bind
+        source: "./provided/tls.d/pgbouncer-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
@@ -1019,21 +1131,28 @@ services:
     ulimits:
       nofile: 2048
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.pgbouncer-1
     labels:
       lurus.component: pgbouncer
       lurus.host: node-1
+      lurus.encryption: required
       lurus.config: "bfdaf35a1bb76747"
   pgbouncer-exporter-1:
     image: "prometheuscommunity/pgbouncer-exporter:v0.10.2"
     command:
-      - "--pgBouncer.connectionString=postgres://stats@10.0.1.11:6432/pgbouncer?sslmode=disable"
+      - "--pgBouncer.connectionString=postgres://stats@10.0.1.11:6432/pgbouncer?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       - "--web.listen-address=10.0.1.11:9127"
     environment:
       PGPASSWORD: "${PGBOUNCER_STATS_PASSWORD:?run cargo xtask secrets minimal}"
+    volumes:
+      - type: bind
+        source: "./provided/tls.d/pgbouncer-exporter-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     restart: unless-stopped
     read_only: true
@@ -1046,10 +1165,9 @@ services:
     ulimits:
       nofile: 1024
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.pgbouncer-exporter-1
     labels:
       lurus.component: pgbouncer
       lurus.host: node-1
@@ -1074,6 +1192,12 @@ services:
       - "./config/prometheus-1/prometheus:/etc/prometheus:ro"
       - "./config/prometheus-1/prometheus-rules:/etc/prometheus-rules:ro"
       - "prometheus-1-data:/prometheus"
+      - type: bind
+        source: "./provided/tls.d/prometheus-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
@@ -1102,10 +1226,9 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.prometheus-1
     labels:
       lurus.component: prometheus
       lurus.host: node-1
@@ -1116,15 +1239,21 @@ services:
       - sh
       - /app/placeholder.sh
     environment:
-      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:4223"
-      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:5000/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:5001/lurus_provider?sslmode=disable"
+      NATS_URL: "tls://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@node-1-data:4223"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@node-1-data:5000/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@node-1-data:5001/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       PORT: "18110"
-      REDIS_ADDRS: "10.0.1.11:7001,10.0.1.12:7002,10.0.1.13:7003,10.0.1.13:7004,10.0.1.11:7005,10.0.1.12:7006"
+      REDIS_ADDRS: "node-1-data:7501,node-2-data:7502,node-3-data:7503,node-3-data:7504,node-1-data:7505,node-2-data:7506"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
-      REDIS_TLS: "false"
-      SSL_CERT_FILE: ""
+      REDIS_TLS: "true"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
+      - type: bind
+        source: "./provided/tls.d/provider-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
       - type: bind
         source: "./config/provider-1/app/placeholder.sh"
         target: /app/placeholder.sh
@@ -1132,6 +1261,12 @@ services:
         bind:
           create_host_path: false
     network_mode: host
+    hostname: node-1
+    extra_hosts:
+      - "node-1-data:10.0.1.11"
+      - "node-1:10.0.0.11"
+      - "node-2-data:10.0.1.12"
+      - "node-3-data:10.0.1.13"
     healthcheck:
       test:
         - CMD
@@ -1160,10 +1295,9 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.provider-1
     labels:
       lurus.component: provider
       lurus.host: node-1
@@ -1180,14 +1314,23 @@ services:
     volumes:
       - "./config/redis-1/redis:/etc/redis:ro"
       - "redis-1-data:/data"
+      - type: bind
+        source: "./provided/tls.d/redis-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
         - CMD
         - redis-cli
+        - "--tls"
+        - "--cacert"
+        - /etc/cluster-tls/ca.crt
         - "-e"
         - "-p"
-        - "7001"
+        - "7501"
         - ping
       interval: "45s"
       timeout: "3s"
@@ -1200,18 +1343,18 @@ services:
     security_opt:
       - "no-new-privileges:true"
     stop_grace_period: "60s"
-    mem_limit: "1216m"
+    mem_limit: "1280m"
     ulimits:
       nofile: 10240
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.redis-1
     labels:
       lurus.component: redis
       lurus.host: node-1
-      lurus.config: "e080cf548eba646f"
+      lurus.encryption: required
+      lurus.config: "e8c0c2b1babda5a8"
   redis-5:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -1224,14 +1367,23 @@ services:
     volumes:
       - "./config/redis-5/redis:/etc/redis:ro"
       - "redis-5-data:/data"
+      - type: bind
+        source: "./provided/tls.d/redis-5"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
         - CMD
         - redis-cli
+        - "--tls"
+        - "--cacert"
+        - /etc/cluster-tls/ca.crt
         - "-e"
         - "-p"
-        - "7005"
+        - "7505"
         - ping
       interval: "45s"
       timeout: "3s"
@@ -1244,26 +1396,34 @@ services:
     security_opt:
       - "no-new-privileges:true"
     stop_grace_period: "60s"
-    mem_limit: "1216m"
+    mem_limit: "1280m"
     ulimits:
       nofile: 10240
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.redis-5
     labels:
       lurus.component: redis
       lurus.host: node-1
-      lurus.config: "f4bb61cb31f4be2a"
+      lurus.encryption: required
+      lurus.config: "24c2f69d32fcdd7a"
   redis-exporter-1:
     image: "oliver006/redis_exporter:v1.97.0-alpine"
     command:
       - "--web.listen-address=10.0.1.11:9121"
       - "--redis.user=metrics"
       - "--config-command=-"
+      - "--tls-ca-cert-file=/etc/cluster-tls/ca.crt"
     environment:
       REDIS_PASSWORD: none
+    volumes:
+      - type: bind
+        source: "./provided/tls.d/redis-exporter-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     restart: unless-stopped
     read_only: true
@@ -1276,10 +1436,9 @@ services:
     ulimits:
       nofile: 1024
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.redis-exporter-1
     labels:
       lurus.component: redis
       lurus.host: node-1
@@ -1293,6 +1452,12 @@ services:
       REDISCLI_AUTH: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
     volumes:
       - "./config/redis-form/redis:/etc/redis:ro"
+      - type: bind
+        source: "./provided/tls.d/redis-form"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     depends_on:
       redis-1:
@@ -1313,14 +1478,13 @@ services:
     ulimits:
       nofile: 1024
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.redis-form
     labels:
       lurus.component: redis
       lurus.host: node-1
-      lurus.config: "ae35e9bb23a21109"
+      lurus.config: "b26f028b36e044a8"
   sync-1:
     image: "busybox:1.37.0"
     user: "10001:10001"
@@ -1328,15 +1492,21 @@ services:
       - sh
       - /app/placeholder.sh
     environment:
-      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:4223"
-      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:5000/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.11:5001/lurus_provider?sslmode=disable"
+      NATS_URL: "tls://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@node-1-data:4223"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@node-1-data:5000/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@node-1-data:5001/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       PORT: "18140"
-      REDIS_ADDRS: "10.0.1.11:7001,10.0.1.12:7002,10.0.1.13:7003,10.0.1.13:7004,10.0.1.11:7005,10.0.1.12:7006"
+      REDIS_ADDRS: "node-1-data:7501,node-2-data:7502,node-3-data:7503,node-3-data:7504,node-1-data:7505,node-2-data:7506"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
-      REDIS_TLS: "false"
-      SSL_CERT_FILE: ""
+      REDIS_TLS: "true"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
+      - type: bind
+        source: "./provided/tls.d/sync-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
       - type: bind
         source: "./config/sync-1/app/placeholder.sh"
         target: /app/placeholder.sh
@@ -1344,6 +1514,12 @@ services:
         bind:
           create_host_path: false
     network_mode: host
+    hostname: node-1
+    extra_hosts:
+      - "node-1-data:10.0.1.11"
+      - "node-1:10.0.0.11"
+      - "node-2-data:10.0.1.12"
+      - "node-3-data:10.0.1.13"
     healthcheck:
       test:
         - CMD
@@ -1372,10 +1548,9 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.sync-1
     labels:
       lurus.component: sync
       lurus.host: node-1

@@ -96,7 +96,7 @@ other_ports() {
 installed_paths() {
     [ ! -e "$state/brought" ] ||
         awk -v home=$home 'BEGIN { print home } { do if (!seen[$0]++) print home "/" $0; while (sub(/\/[^\/]*$/, "")) }' "$state/brought"
-    for path in /etc/chrony/conf.d/60-lurus-minimal.conf /etc/chrony/sources.d/60-lurus-minimal.sources /etc/docker/daemon.json /etc/keepalived/check-edge.sh /etc/keepalived/keepalived.conf /etc/lurus-minimal/record-readiness /etc/lurus-minimal/tell-differences /etc/nftables.conf /etc/sysctl.d/60-lurus-minimal.conf /etc/systemd/system/docker.service.d/60-lurus-minimal.conf /etc/systemd/system/lurus-minimal.differences.service /etc/systemd/system/lurus-minimal.differences.timer /etc/systemd/system/lurus-minimal.readiness.service /etc/systemd/system/lurus-minimal.readiness.timer /etc/systemd/system/nftables.service.d/60-lurus-minimal.conf /etc/tmpfiles.d/lurus-minimal.differences.conf; do
+    for path in /etc/chrony/conf.d/60-lurus-minimal.conf /etc/chrony/sources.d/60-lurus-minimal.sources /etc/docker/daemon.json /etc/keepalived/check-edge.sh /etc/keepalived/keepalived.conf /etc/lurus-minimal/record-readiness /etc/lurus-minimal/tell-differences /etc/nftables.conf /etc/rsyslog.d/40-lurus-minimal.conf /etc/sysctl.d/60-lurus-minimal.conf /etc/systemd/journald.conf.d/60-lurus-minimal.conf /etc/systemd/system/docker.service.d/60-lurus-minimal.conf /etc/systemd/system/lurus-minimal.differences.service /etc/systemd/system/lurus-minimal.differences.timer /etc/systemd/system/lurus-minimal.readiness.service /etc/systemd/system/lurus-minimal.readiness.timer /etc/systemd/system/nftables.service.d/60-lurus-minimal.conf /etc/tmpfiles.d/lurus-minimal.differences.conf; do
         if cmp -s "system$path" "$path" && ! grep -qsxF "$path" "$state/left-alone"; then echo "$path"; fi
     done
 }
@@ -187,7 +187,7 @@ survey() {
             echo "note the host's own $firewall becomes /etc/nftables.local.conf and is still loaded at boot; a port is open only if the cluster's rules let it in too"
         fi
     fi
-    for path in /etc/chrony/conf.d/60-lurus-minimal.conf /etc/chrony/sources.d/60-lurus-minimal.sources /etc/docker/daemon.json /etc/keepalived/check-edge.sh /etc/keepalived/keepalived.conf /etc/lurus-minimal/record-readiness /etc/lurus-minimal/tell-differences /etc/nftables.conf /etc/sysctl.d/60-lurus-minimal.conf /etc/systemd/system/docker.service.d/60-lurus-minimal.conf /etc/systemd/system/lurus-minimal.differences.service /etc/systemd/system/lurus-minimal.differences.timer /etc/systemd/system/lurus-minimal.readiness.service /etc/systemd/system/lurus-minimal.readiness.timer /etc/systemd/system/nftables.service.d/60-lurus-minimal.conf /etc/tmpfiles.d/lurus-minimal.differences.conf; do
+    for path in /etc/chrony/conf.d/60-lurus-minimal.conf /etc/chrony/sources.d/60-lurus-minimal.sources /etc/docker/daemon.json /etc/keepalived/check-edge.sh /etc/keepalived/keepalived.conf /etc/lurus-minimal/record-readiness /etc/lurus-minimal/tell-differences /etc/nftables.conf /etc/rsyslog.d/40-lurus-minimal.conf /etc/sysctl.d/60-lurus-minimal.conf /etc/systemd/journald.conf.d/60-lurus-minimal.conf /etc/systemd/system/docker.service.d/60-lurus-minimal.conf /etc/systemd/system/lurus-minimal.differences.service /etc/systemd/system/lurus-minimal.differences.timer /etc/systemd/system/lurus-minimal.readiness.service /etc/systemd/system/lurus-minimal.readiness.timer /etc/systemd/system/nftables.service.d/60-lurus-minimal.conf /etc/tmpfiles.d/lurus-minimal.differences.conf; do
         if [ "$path" != $firewall ] && [ "$path" != $daemon ] && [ -e "$path" ] && ! is_generated "$path"; then
             echo "refuse $path on node-1 is not this cluster's, and cannot be merged: if nothing needs it, \`ssh node-1 sudo mv $path $path.other\`"
         fi
@@ -206,7 +206,7 @@ survey() {
             ;;
     esac
     unguarded_volumes | sed 's/^/note at boot, Docker will wait for the file system of /'
-    for path in /etc/chrony/conf.d/60-lurus-minimal.conf /etc/chrony/sources.d/60-lurus-minimal.sources /etc/docker/daemon.json /etc/keepalived/check-edge.sh /etc/keepalived/keepalived.conf /etc/lurus-minimal/record-readiness /etc/lurus-minimal/tell-differences /etc/nftables.conf /etc/sysctl.d/60-lurus-minimal.conf /etc/systemd/system/docker.service.d/60-lurus-minimal.conf /etc/systemd/system/lurus-minimal.differences.service /etc/systemd/system/lurus-minimal.differences.timer /etc/systemd/system/lurus-minimal.readiness.service /etc/systemd/system/lurus-minimal.readiness.timer /etc/systemd/system/nftables.service.d/60-lurus-minimal.conf /etc/tmpfiles.d/lurus-minimal.differences.conf; do
+    for path in /etc/chrony/conf.d/60-lurus-minimal.conf /etc/chrony/sources.d/60-lurus-minimal.sources /etc/docker/daemon.json /etc/keepalived/check-edge.sh /etc/keepalived/keepalived.conf /etc/lurus-minimal/record-readiness /etc/lurus-minimal/tell-differences /etc/nftables.conf /etc/rsyslog.d/40-lurus-minimal.conf /etc/sysctl.d/60-lurus-minimal.conf /etc/systemd/journald.conf.d/60-lurus-minimal.conf /etc/systemd/system/docker.service.d/60-lurus-minimal.conf /etc/systemd/system/lurus-minimal.differences.service /etc/systemd/system/lurus-minimal.differences.timer /etc/systemd/system/lurus-minimal.readiness.service /etc/systemd/system/lurus-minimal.readiness.timer /etc/systemd/system/nftables.service.d/60-lurus-minimal.conf /etc/tmpfiles.d/lurus-minimal.differences.conf; do
         case $path in */journald.conf.d/*) [ -e "$path" ] || echo "note the host's whole journal gets the size of \`.journal(…)\`, and no rate limit; its oldest entries make room" ;; esac
     done
     # Before the first `apt-get update`, apt knows no packages; `set-up` then looks again.
@@ -235,7 +235,7 @@ drift() {
     [ ! -e "$state/timers" ] || echo "the timers of scheduled tasks have not been started"
     unguarded_volumes | sed 's/^/at boot, Docker does not wait for the file system of /'
     has_firewall || echo "the firewall that is loaded is not the described one"
-    for path in /etc/chrony/conf.d/60-lurus-minimal.conf /etc/chrony/sources.d/60-lurus-minimal.sources /etc/docker/daemon.json /etc/keepalived/check-edge.sh /etc/keepalived/keepalived.conf /etc/lurus-minimal/record-readiness /etc/lurus-minimal/tell-differences /etc/nftables.conf /etc/sysctl.d/60-lurus-minimal.conf /etc/systemd/system/docker.service.d/60-lurus-minimal.conf /etc/systemd/system/lurus-minimal.differences.service /etc/systemd/system/lurus-minimal.differences.timer /etc/systemd/system/lurus-minimal.readiness.service /etc/systemd/system/lurus-minimal.readiness.timer /etc/systemd/system/nftables.service.d/60-lurus-minimal.conf /etc/tmpfiles.d/lurus-minimal.differences.conf; do
+    for path in /etc/chrony/conf.d/60-lurus-minimal.conf /etc/chrony/sources.d/60-lurus-minimal.sources /etc/docker/daemon.json /etc/keepalived/check-edge.sh /etc/keepalived/keepalived.conf /etc/lurus-minimal/record-readiness /etc/lurus-minimal/tell-differences /etc/nftables.conf /etc/rsyslog.d/40-lurus-minimal.conf /etc/sysctl.d/60-lurus-minimal.conf /etc/systemd/journald.conf.d/60-lurus-minimal.conf /etc/systemd/system/docker.service.d/60-lurus-minimal.conf /etc/systemd/system/lurus-minimal.differences.service /etc/systemd/system/lurus-minimal.differences.timer /etc/systemd/system/lurus-minimal.readiness.service /etc/systemd/system/lurus-minimal.readiness.timer /etc/systemd/system/nftables.service.d/60-lurus-minimal.conf /etc/tmpfiles.d/lurus-minimal.differences.conf; do
         cmp -s "system$path" "$path" || grep -qsxF "$path" "$state/left-alone" || echo "$path differs"
     done
     [ ! -e "$state/brought" ] || grep -v '^provided/tls\.d/' "$state/brought" | while IFS= read -r file; do
@@ -354,7 +354,7 @@ copy_system() {
     else
         echo $daemon > "$state/left-alone"
     fi
-    for path in /etc/chrony/conf.d/60-lurus-minimal.conf /etc/chrony/sources.d/60-lurus-minimal.sources /etc/docker/daemon.json /etc/keepalived/check-edge.sh /etc/keepalived/keepalived.conf /etc/lurus-minimal/record-readiness /etc/lurus-minimal/tell-differences /etc/nftables.conf /etc/sysctl.d/60-lurus-minimal.conf /etc/systemd/system/docker.service.d/60-lurus-minimal.conf /etc/systemd/system/lurus-minimal.differences.service /etc/systemd/system/lurus-minimal.differences.timer /etc/systemd/system/lurus-minimal.readiness.service /etc/systemd/system/lurus-minimal.readiness.timer /etc/systemd/system/nftables.service.d/60-lurus-minimal.conf /etc/tmpfiles.d/lurus-minimal.differences.conf; do
+    for path in /etc/chrony/conf.d/60-lurus-minimal.conf /etc/chrony/sources.d/60-lurus-minimal.sources /etc/docker/daemon.json /etc/keepalived/check-edge.sh /etc/keepalived/keepalived.conf /etc/lurus-minimal/record-readiness /etc/lurus-minimal/tell-differences /etc/nftables.conf /etc/rsyslog.d/40-lurus-minimal.conf /etc/sysctl.d/60-lurus-minimal.conf /etc/systemd/journald.conf.d/60-lurus-minimal.conf /etc/systemd/system/docker.service.d/60-lurus-minimal.conf /etc/systemd/system/lurus-minimal.differences.service /etc/systemd/system/lurus-minimal.differences.timer /etc/systemd/system/lurus-minimal.readiness.service /etc/systemd/system/lurus-minimal.readiness.timer /etc/systemd/system/nftables.service.d/60-lurus-minimal.conf /etc/tmpfiles.d/lurus-minimal.differences.conf; do
         if [ "$path" = $firewall ] || cmp -s "system$path" "$path" || grep -qxF "$path" "$state/left-alone"; then continue; fi
         # Noted first, so that what has to follow is done even if this run ends here. A Docker that is still to come needs no restart.
         [ "$path" = $daemon ] && ! command -v docker > /dev/null || echo "$path" >> "$state/pending"
@@ -436,7 +436,7 @@ set_up() {
     choose_packages
     touch "$state/pending"
     list_system
-    remove_others 'chrony nftables keepalived lurus-minimal.differences.timer lurus-minimal.readiness.timer' '/etc/chrony/conf.d/60-lurus-minimal.conf /etc/chrony/sources.d/60-lurus-minimal.sources /etc/docker/daemon.json /etc/keepalived/check-edge.sh /etc/keepalived/keepalived.conf /etc/lurus-minimal/record-readiness /etc/lurus-minimal/tell-differences /etc/nftables.conf /etc/sysctl.d/60-lurus-minimal.conf /etc/systemd/system/docker.service.d/60-lurus-minimal.conf /etc/systemd/system/lurus-minimal.differences.service /etc/systemd/system/lurus-minimal.differences.timer /etc/systemd/system/lurus-minimal.readiness.service /etc/systemd/system/lurus-minimal.readiness.timer /etc/systemd/system/nftables.service.d/60-lurus-minimal.conf /etc/tmpfiles.d/lurus-minimal.differences.conf'
+    remove_others 'chrony nftables keepalived lurus-minimal.differences.timer lurus-minimal.readiness.timer' '/etc/chrony/conf.d/60-lurus-minimal.conf /etc/chrony/sources.d/60-lurus-minimal.sources /etc/docker/daemon.json /etc/keepalived/check-edge.sh /etc/keepalived/keepalived.conf /etc/lurus-minimal/record-readiness /etc/lurus-minimal/tell-differences /etc/nftables.conf /etc/rsyslog.d/40-lurus-minimal.conf /etc/sysctl.d/60-lurus-minimal.conf /etc/systemd/journald.conf.d/60-lurus-minimal.conf /etc/systemd/system/docker.service.d/60-lurus-minimal.conf /etc/systemd/system/lurus-minimal.differences.service /etc/systemd/system/lurus-minimal.differences.timer /etc/systemd/system/lurus-minimal.readiness.service /etc/systemd/system/lurus-minimal.readiness.timer /etc/systemd/system/nftables.service.d/60-lurus-minimal.conf /etc/tmpfiles.d/lurus-minimal.differences.conf'
     # Before the packages: Docker chooses the addresses of its bridge when it first starts.
     copy_system
     repair_modes
@@ -449,7 +449,7 @@ set_up() {
         sort -u "$state/pending"
         # Only our own: a mistake in a file of somebody else is no reason to stop.
         sysctl --quiet --load /etc/sysctl.d/60-lurus-minimal.conf
-        for path in /etc/chrony/conf.d/60-lurus-minimal.conf /etc/chrony/sources.d/60-lurus-minimal.sources /etc/docker/daemon.json /etc/keepalived/check-edge.sh /etc/keepalived/keepalived.conf /etc/lurus-minimal/record-readiness /etc/lurus-minimal/tell-differences /etc/nftables.conf /etc/sysctl.d/60-lurus-minimal.conf /etc/systemd/system/docker.service.d/60-lurus-minimal.conf /etc/systemd/system/lurus-minimal.differences.service /etc/systemd/system/lurus-minimal.differences.timer /etc/systemd/system/lurus-minimal.readiness.service /etc/systemd/system/lurus-minimal.readiness.timer /etc/systemd/system/nftables.service.d/60-lurus-minimal.conf /etc/tmpfiles.d/lurus-minimal.differences.conf; do case $path in /etc/tmpfiles.d/*) systemd-tmpfiles --create "$path" ;; esac; done
+        for path in /etc/chrony/conf.d/60-lurus-minimal.conf /etc/chrony/sources.d/60-lurus-minimal.sources /etc/docker/daemon.json /etc/keepalived/check-edge.sh /etc/keepalived/keepalived.conf /etc/lurus-minimal/record-readiness /etc/lurus-minimal/tell-differences /etc/nftables.conf /etc/rsyslog.d/40-lurus-minimal.conf /etc/sysctl.d/60-lurus-minimal.conf /etc/systemd/journald.conf.d/60-lurus-minimal.conf /etc/systemd/system/docker.service.d/60-lurus-minimal.conf /etc/systemd/system/lurus-minimal.differences.service /etc/systemd/system/lurus-minimal.differences.timer /etc/systemd/system/lurus-minimal.readiness.service /etc/systemd/system/lurus-minimal.readiness.timer /etc/systemd/system/nftables.service.d/60-lurus-minimal.conf /etc/tmpfiles.d/lurus-minimal.differences.conf; do case $path in /etc/tmpfiles.d/*) systemd-tmpfiles --create "$path" ;; esac; done
         systemctl daemon-reload
     fi
     if grep -q /journald.conf.d/ "$state/pending"; then systemctl restart systemd-journald && journalctl --flush || exit; fi
@@ -699,6 +699,8 @@ take() {
 # The next rollout finds that the member is not as described, and installs its new files again.
 revert() {
     before=$state/before secrets=$state/before/.env
+    # The release has failed before `take`, so the member runs as it did.
+    [ -e "$before" ] || [ -e "$state/first" ] || return 0
     [ -e "$before/docker-compose.yml" ] || fail "node-1 has no older files to start $1 from"
     [ -e "$secrets" ] || secrets=$home/.env
     if [ -d "$before/config/$1" ]; then

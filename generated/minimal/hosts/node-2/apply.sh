@@ -52,7 +52,8 @@ members() {
     costs() {
         if is_changed config/consul-2/agent/agent.json; then at restart renews; fi
         if is_changed config/consul-2/agent/start.sh; then at restart renews; fi
-        if is_changed config/consul-2/on-node-2/services.json; then at reload docker exec lurus-minimal-consul-2-1 consul reload; fi
+        if is_changed config/consul-2/on-node-2/services.json; then at reload docker exec lurus-minimal-consul-2-1 sh -c 'kill -HUP 1'; fi
+        if is_changed provided/tls.d/consul-2/tls.crt; then at reload docker exec lurus-minimal-consul-2-1 sh -c 'kill -HUP 1'; fi
     }
     visit
     member etcd-2 stores server
@@ -62,6 +63,7 @@ members() {
     member nats-2 stores server
     has_peers=yes
     store=nats checked_on='node-1'
+    costs() { if is_changed provided/tls.d/nats-2/tls.crt; then at reload docker exec lurus-minimal-nats-2-1 sh /etc/nats/tls.sh; fi; }
     visit
     member nats-exporter-2 stores server
     visit
@@ -86,7 +88,7 @@ case \$(curl -sS -o /dev/null -w '%{http_code}' --max-time 4 \"\$rest/leader\") 
 503) exit 1 ;;
 esac
 done
-exit 75" sh http://10.0.1.12:8008; }
+exit 75" sh https://10.0.1.12:8008; }
     switch_over() { docker exec lurus-minimal-pg-2-1 sh -c 'set -eu
 member=$1
 shift
@@ -119,7 +121,7 @@ answer=$(printf '\''user = "patroni:%s"\n'\'' "$(printf %s "$PATRONI_RESTAPI_PAS
 curl -sS --config - --max-time 60 --data "{\"leader\": \"$member\"}" "$rest/switchover" 2>&1) || true
 fi
 sleep 1
-done' sh pg-2 http://10.0.1.12:8008; }
+done' sh pg-2 https://10.0.1.12:8008; }
     costs() {
         if is_changed config/pg-2/patroni/contents.json; then
             if takes_key owners.database.lurus_provider.provider; then :; fi
@@ -237,6 +239,7 @@ done' sh pg-2 http://10.0.1.12:8008; }
             if takes_key bootstrap; then :; fi
             if has_other_keys; then at reload docker exec lurus-minimal-pg-2-1 sh -c 'kill -HUP 1'; fi
         fi
+        if is_changed provided/tls.d/pg-2/tls.crt; then at reload docker exec lurus-minimal-pg-2-1 sh /etc/patroni/tls.sh sh -c 'kill -HUP 1'; fi
     }
     visit
     member pg-exporter-2 stores server
@@ -251,7 +254,10 @@ done' sh pg-2 http://10.0.1.12:8008; }
     visit
     member pgbouncer-2 stores server
     settles=5
-    costs() { if is_changed config/pgbouncer-2/pgbouncer/pgbouncer.ini; then at reload docker exec lurus-minimal-pgbouncer-2-1 sh -c 'kill -HUP 1'; fi; }
+    costs() {
+        if is_changed config/pgbouncer-2/pgbouncer/pgbouncer.ini; then at reload docker exec lurus-minimal-pgbouncer-2-1 sh -c 'kill -HUP 1'; fi
+        if is_changed provided/tls.d/pgbouncer-2/tls.crt; then at reload docker exec lurus-minimal-pgbouncer-2-1 sh -c 'kill -HUP 1'; fi
+    }
     visit
     member pgbouncer-exporter-2 stores server
     visit
@@ -266,7 +272,7 @@ done' sh pg-2 http://10.0.1.12:8008; }
     member redis-2 stores server
     has_peers=yes
     store=redis checked_on='node-1'
-    is_primary() { docker exec lurus-minimal-redis-2-1 sh -c 'case $(redis-cli -p 7002 role) in master*) ;; slave*) exit 1 ;; *) exit 75 ;; esac'; }
+    is_primary() { docker exec lurus-minimal-redis-2-1 sh -c 'case $(redis-cli --tls --cacert /etc/cluster-tls/ca.crt -p 7502 role) in master*) ;; slave*) exit 1 ;; *) exit 75 ;; esac'; }
     switch_over() { docker exec lurus-minimal-redis-2-1 sh -c 'set -eu
 port=$1
 shift
@@ -300,7 +306,7 @@ sleep 1
 has_slots || exit 0
 done
 echo '\''no replica has taken over: none is connected and up to date'\'' >&2
-exit 1' sh 7002 redis-cli; }
+exit 1' sh 7502 redis-cli --tls --cacert /etc/cluster-tls/ca.crt; }
     switch_back() { docker exec lurus-minimal-redis-2-1 sh -c "set -eu
 port=\$1
 shift
@@ -324,16 +330,17 @@ if is role:master; then exit 0; fi
 done
 fi
 sleep 1
-done" sh 7002 redis-cli; }
+done" sh 7502 redis-cli --tls --cacert /etc/cluster-tls/ca.crt; }
     costs() {
         if is_changed config/redis-2/redis/redis.conf; then at restart renews; fi
         if is_changed config/redis-2/redis/start.sh; then at restart renews; fi
+        if is_changed provided/tls.d/redis-2/tls.crt; then at reload docker exec lurus-minimal-redis-2-1 sh -c "redis-cli -e --tls --insecure -h \$(awk '\$1 == \"bind\" { print \$2 }' /etc/redis/redis.conf) -p \$(awk '\$1 == \"tls-port\" { print \$2 }' /etc/redis/redis.conf) config set tls-cert-file /etc/cluster-tls/tls.crt"; fi
     }
     visit
     member redis-6 stores server
     has_peers=yes
     store=redis checked_on='node-1'
-    is_primary() { docker exec lurus-minimal-redis-6-1 sh -c 'case $(redis-cli -p 7006 role) in master*) ;; slave*) exit 1 ;; *) exit 75 ;; esac'; }
+    is_primary() { docker exec lurus-minimal-redis-6-1 sh -c 'case $(redis-cli --tls --cacert /etc/cluster-tls/ca.crt -p 7506 role) in master*) ;; slave*) exit 1 ;; *) exit 75 ;; esac'; }
     switch_over() { docker exec lurus-minimal-redis-6-1 sh -c 'set -eu
 port=$1
 shift
@@ -367,10 +374,11 @@ sleep 1
 has_slots || exit 0
 done
 echo '\''no replica has taken over: none is connected and up to date'\'' >&2
-exit 1' sh 7006 redis-cli; }
+exit 1' sh 7506 redis-cli --tls --cacert /etc/cluster-tls/ca.crt; }
     costs() {
         if is_changed config/redis-6/redis/redis.conf; then at restart renews; fi
         if is_changed config/redis-6/redis/start.sh; then at restart renews; fi
+        if is_changed provided/tls.d/redis-6/tls.crt; then at reload docker exec lurus-minimal-redis-6-1 sh -c "redis-cli -e --tls --insecure -h \$(awk '\$1 == \"bind\" { print \$2 }' /etc/redis/redis.conf) -p \$(awk '\$1 == \"tls-port\" { print \$2 }' /etc/redis/redis.conf) config set tls-cert-file /etc/cluster-tls/tls.crt"; fi
     }
     visit
     member redis-exporter-2 stores server
@@ -504,17 +512,17 @@ fixed_values() {
     fixed '`database` of clickhouse' lurus_logs
     fixed '`disk` of clickhouse' 10GiB
     fixed '`retention` of clickhouse' 30d
-    fixed 'the encryption of clickhouse' 'off '
-    fixed 'the members of clickhouse' 5efb3705719af99d
+    fixed 'the encryption of clickhouse' 'required '
+    fixed 'the members of clickhouse' d8c10a8ca077808e
     fixed 'the version of clickhouse' clickhouse-server:26.8-alpine
     fixed 'the volumes of clickhouse' data
     fixed '`datacenter` of consul' dc1
-    fixed 'the encryption of consul' 'off '
-    fixed 'the members of consul' 4354f3059a4baa4b
+    fixed 'the encryption of consul' 'required '
+    fixed 'the members of consul' 14710520da01d510
     fixed 'the version of consul' consul:2.1
     fixed 'the volumes of consul' data
-    fixed 'the encryption of etcd' 'off '
-    fixed 'the members of etcd' 4d58eb17ffec34ec
+    fixed 'the encryption of etcd' 'required certificate'
+    fixed 'the members of etcd' a3ed3a1ad6193a74
     fixed 'the version of etcd' etcd:v3.5
     fixed 'the volumes of etcd' data
     fixed '`disk` of federation' 10GiB
@@ -529,24 +537,25 @@ fixed_values() {
     fixed 'the volumes of grafana' data
     fixed '`stream` of nats' 'EVENTS (events.>, log.write, 3 replicas, 512MiB)'
     fixed '`stream` of nats' 'USAGE (usage.>, billing.usage, 3 replicas, 512MiB)'
-    fixed 'the encryption of nats' 'off '
+    fixed 'the encryption of nats' 'required '
     fixed 'the members of nats' 0b05ad8327f317a0
     fixed 'the version of nats' nats:2.15-alpine
     fixed 'the volumes of nats' data
     fixed '`database` of pg' 'lurus_billing '
     fixed '`database` of pg' 'lurus_provider '
-    fixed 'the encryption of pg' 'off '
+    fixed 'the encryption of pg' 'required '
     fixed 'the members of pg' a8b123bcf15cb16f
     fixed 'the version of pg' 'postgres:16-bookworm postgres:16-bookworm 4'
     fixed 'the volumes of pg' data
+    fixed 'the encryption of pgbouncer' 'required '
     fixed '`disk` of prometheus' 10GiB
     fixed '`retention` of prometheus' 15d
     fixed 'the encryption of prometheus' 'off '
     fixed 'the members of prometheus' 84a6402044f109d1
     fixed 'the version of prometheus' prometheus:v3.13
     fixed 'the volumes of prometheus' data
-    fixed 'the encryption of redis' 'off '
-    fixed 'the members of redis' 7eb65382e08db543
+    fixed 'the encryption of redis' 'required '
+    fixed 'the members of redis' 735c125cd25beb5c
     fixed 'the version of redis' redis:7.2-alpine
     fixed 'the volumes of redis' data
     fixed 'the key NEW_API_CRYPTO_SECRET of the cluster' ''

@@ -44,10 +44,9 @@ services:
     ulimits:
       nofile: 1024
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.alertmanager-2
     labels:
       lurus.component: alertmanager
       lurus.host: node-2
@@ -105,14 +104,13 @@ services:
     ulimits:
       nofile: 1024
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.backups-1
     labels:
       lurus.component: backups
       lurus.host: node-2
-      lurus.config: "3abd6a2baf3424b5"
+      lurus.config: "87dff8b40f904541"
   backups-nats:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.15.4-redis7.2.17-4f690437"
     pull_policy: never
@@ -125,6 +123,7 @@ services:
     environment:
       LINK_ADDRESS: "10.0.1.12"
       LINK_SECRET: "${BACKUPS_LINK:?run cargo xtask secrets minimal}"
+      NATS_AUTHORITY: /etc/cluster-tls/ca.crt
       NATS_DESCRIBED: "USAGE:name,subjects,storage,num_replicas,max_bytes,retention,discard,max_age,duplicate_window EVENTS:name,subjects,storage,num_replicas,max_bytes,retention,discard,max_age,duplicate_window"
       NATS_PASSWORD: "${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}"
       NATS_SERVERS: "10.0.1.11:4222,10.0.1.12:4222,10.0.1.13:4222"
@@ -133,6 +132,12 @@ services:
       PGBACKREST_REPO1_CIPHER_PASS: "${BACKUPS_PASS:?run cargo xtask secrets minimal}"
     volumes:
       - "backups-1-repository:/var/lib/postgresql/data"
+      - type: bind
+        source: "./provided/tls.d/backups-nats"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     restart: "no"
     scale: 0
@@ -168,6 +173,7 @@ services:
     environment:
       LINK_ADDRESS: "10.0.1.12"
       LINK_SECRET: "${BACKUPS_LINK:?run cargo xtask secrets minimal}"
+      NATS_AUTHORITY: /etc/cluster-tls/ca.crt
       NATS_DESCRIBED: "USAGE:name,subjects,storage,num_replicas,max_bytes,retention,discard,max_age,duplicate_window EVENTS:name,subjects,storage,num_replicas,max_bytes,retention,discard,max_age,duplicate_window"
       NATS_PASSWORD: "${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}"
       NATS_SERVERS: "10.0.1.11:4222,10.0.1.12:4222,10.0.1.13:4222"
@@ -176,6 +182,12 @@ services:
       PGBACKREST_REPO1_CIPHER_PASS: "${BACKUPS_PASS:?run cargo xtask secrets minimal}"
     volumes:
       - "backups-1-repository:/var/lib/postgresql/data"
+      - type: bind
+        source: "./provided/tls.d/backups-nats-try"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     restart: "no"
     scale: 0
@@ -289,9 +301,16 @@ services:
       LINK_SECRET: "${BACKUPS_LINK:?run cargo xtask secrets minimal}"
       PGBACKREST_REPO1_CIPHER_PASS: "${BACKUPS_PASS:?run cargo xtask secrets minimal}"
       REDISCLI_AUTH: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
-      REDIS_SERVERS: "10.0.1.11:7001,10.0.1.12:7002,10.0.1.13:7003,10.0.1.13:7004,10.0.1.11:7005,10.0.1.12:7006"
+      REDIS_AUTHORITY: /etc/cluster-tls/ca.crt
+      REDIS_SERVERS: "10.0.1.11:7501,10.0.1.12:7502,10.0.1.13:7503,10.0.1.13:7504,10.0.1.11:7505,10.0.1.12:7506"
     volumes:
       - "backups-1-repository:/var/lib/postgresql/data"
+      - type: bind
+        source: "./provided/tls.d/backups-redis"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     restart: "no"
     scale: 0
@@ -329,9 +348,16 @@ services:
       LINK_SECRET: "${BACKUPS_LINK:?run cargo xtask secrets minimal}"
       PGBACKREST_REPO1_CIPHER_PASS: "${BACKUPS_PASS:?run cargo xtask secrets minimal}"
       REDISCLI_AUTH: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
-      REDIS_SERVERS: "10.0.1.11:7001,10.0.1.12:7002,10.0.1.13:7003,10.0.1.13:7004,10.0.1.11:7005,10.0.1.12:7006"
+      REDIS_AUTHORITY: /etc/cluster-tls/ca.crt
+      REDIS_SERVERS: "10.0.1.11:7501,10.0.1.12:7502,10.0.1.13:7503,10.0.1.13:7504,10.0.1.11:7505,10.0.1.12:7506"
     volumes:
       - "backups-1-repository:/var/lib/postgresql/data"
+      - type: bind
+        source: "./provided/tls.d/backups-redis-try"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     restart: "no"
     scale: 0
@@ -362,15 +388,21 @@ services:
       - sh
       - /app/placeholder.sh
     environment:
-      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:4223"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:5000/lurus_billing?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:5001/lurus_billing?sslmode=disable"
+      NATS_URL: "tls://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@node-2-data:4223"
+      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@node-2-data:5000/lurus_billing?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
+      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@node-2-data:5001/lurus_billing?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       PORT: "18120"
-      REDIS_ADDRS: "10.0.1.11:7001,10.0.1.12:7002,10.0.1.13:7003,10.0.1.13:7004,10.0.1.11:7005,10.0.1.12:7006"
+      REDIS_ADDRS: "node-1-data:7501,node-2-data:7502,node-3-data:7503,node-3-data:7504,node-1-data:7505,node-2-data:7506"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
-      REDIS_TLS: "false"
-      SSL_CERT_FILE: ""
+      REDIS_TLS: "true"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
+      - type: bind
+        source: "./provided/tls.d/billing-2"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
       - type: bind
         source: "./config/billing-2/app/placeholder.sh"
         target: /app/placeholder.sh
@@ -378,6 +410,12 @@ services:
         bind:
           create_host_path: false
     network_mode: host
+    hostname: node-2
+    extra_hosts:
+      - "node-1-data:10.0.1.11"
+      - "node-2-data:10.0.1.12"
+      - "node-2:10.0.0.12"
+      - "node-3-data:10.0.1.13"
     healthcheck:
       test:
         - CMD
@@ -406,10 +444,9 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.billing-2
     labels:
       lurus.component: billing
       lurus.host: node-2
@@ -453,10 +490,9 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.caddy-2
     labels:
       lurus.component: caddy
       lurus.host: node-2
@@ -473,17 +509,24 @@ services:
       CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run cargo xtask secrets minimal}"
       CONSUL_HTTP_ADDR: "127.0.0.1:8500"
       GOMEMLIMIT: "483183819B"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
       - "./config/consul-2/agent:/etc/consul/agent:ro"
       - "./config/consul-2/on-node-2:/etc/consul/on-node-2:ro"
       - "consul-2-data:/consul/data"
+      - type: bind
+        source: "./provided/tls.d/consul-2"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
         - CMD
         - sh
         - "-c"
-        - "wget -q -T 3 -O - http://10.0.1.12:8500/v1/status/leader | grep -q :"
+        - "wget -q -T 3 -O - http://127.0.0.1:8500/v1/status/leader | grep -q :"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -501,26 +544,26 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.consul-2
     labels:
       lurus.component: consul
       lurus.host: node-2
-      lurus.config: "e5e44b63f0f28b26"
+      lurus.encryption: required
+      lurus.config: "655cf8ede27e5375"
   etcd-2:
     image: "quay.io/coreos/etcd:v3.5.37"
     command:
       - etcd
       - "--name=etcd-2"
       - "--data-dir=/var/lib/etcd/data"
-      - "--listen-peer-urls=http://10.0.1.12:2380"
-      - "--initial-advertise-peer-urls=http://10.0.1.12:2380"
-      - "--listen-client-urls=http://10.0.1.12:2379"
-      - "--advertise-client-urls=http://10.0.1.12:2379"
+      - "--listen-peer-urls=https://10.0.1.12:2382"
+      - "--initial-advertise-peer-urls=https://10.0.1.12:2382"
+      - "--listen-client-urls=https://10.0.1.12:2379"
+      - "--advertise-client-urls=https://10.0.1.12:2379"
       - "--listen-metrics-urls=http://10.0.1.12:2381"
-      - "--initial-cluster=etcd-1=http://10.0.1.11:2380,etcd-2=http://10.0.1.12:2380,etcd-3=http://10.0.1.13:2380"
+      - "--initial-cluster=etcd-1=https://10.0.1.11:2382,etcd-2=https://10.0.1.12:2382,etcd-3=https://10.0.1.13:2382"
       - "--initial-cluster-state=new"
       - "--initial-cluster-token=minimal-etcd"
       - "--heartbeat-interval=100"
@@ -528,14 +571,32 @@ services:
       - "--auto-compaction-mode=periodic"
       - "--auto-compaction-retention=3600s"
       - "--quota-backend-bytes=2147483648"
+      - "--cert-file=/etc/cluster-tls/tls.crt"
+      - "--key-file=/etc/cluster-tls/tls.key"
+      - "--peer-cert-file=/etc/cluster-tls/tls.crt"
+      - "--peer-key-file=/etc/cluster-tls/tls.key"
+      - "--peer-trusted-ca-file=/etc/cluster-tls/ca.crt"
+      - "--peer-client-cert-auth"
+      - "--trusted-ca-file=/etc/cluster-tls/ca.crt"
+      - "--client-cert-auth"
+    environment:
+      ETCDCTL_CACERT: /etc/cluster-tls/ca.crt
+      ETCDCTL_CERT: /etc/cluster-tls/tls.crt
+      ETCDCTL_KEY: /etc/cluster-tls/tls.key
     volumes:
       - "etcd-2-data:/var/lib/etcd"
+      - type: bind
+        source: "./provided/tls.d/etcd-2"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
         - CMD
         - etcdctl
-        - "--endpoints=http://10.0.1.12:2379"
+        - "--endpoints=https://10.0.1.12:2379"
         - "--command-timeout=4s"
         - endpoint
         - health
@@ -554,13 +615,14 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.etcd-2
     labels:
       lurus.component: etcd
       lurus.host: node-2
+      lurus.encryption: required
+      lurus.client-auth: certificate
   gateway-3:
     image: "busybox:1.37.0"
     user: "10001:10001"
@@ -568,15 +630,21 @@ services:
       - sh
       - /app/placeholder.sh
     environment:
-      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:4223"
-      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:5000/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:5001/lurus_provider?sslmode=disable"
+      NATS_URL: "tls://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@node-2-data:4223"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@node-2-data:5000/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@node-2-data:5001/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       PORT: "18100"
-      REDIS_ADDRS: "10.0.1.11:7001,10.0.1.12:7002,10.0.1.13:7003,10.0.1.13:7004,10.0.1.11:7005,10.0.1.12:7006"
+      REDIS_ADDRS: "node-1-data:7501,node-2-data:7502,node-3-data:7503,node-3-data:7504,node-1-data:7505,node-2-data:7506"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
-      REDIS_TLS: "false"
-      SSL_CERT_FILE: ""
+      REDIS_TLS: "true"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
+      - type: bind
+        source: "./provided/tls.d/gateway-3"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
       - type: bind
         source: "./config/gateway-3/app-f53b52ad/placeholder.sh"
         target: /app/placeholder.sh
@@ -590,6 +658,12 @@ services:
         bind:
           create_host_path: false
     network_mode: host
+    hostname: node-2
+    extra_hosts:
+      - "node-1-data:10.0.1.11"
+      - "node-2-data:10.0.1.12"
+      - "node-2:10.0.0.12"
+      - "node-3-data:10.0.1.13"
     healthcheck:
       test:
         - CMD
@@ -622,10 +696,9 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.gateway-3
     labels:
       lurus.component: gateway
       lurus.host: node-2
@@ -637,15 +710,21 @@ services:
       - sh
       - /app/placeholder.sh
     environment:
-      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:4223"
-      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:5000/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:5001/lurus_provider?sslmode=disable"
+      NATS_URL: "tls://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@node-2-data:4223"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@node-2-data:5000/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@node-2-data:5001/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       PORT: "18101"
-      REDIS_ADDRS: "10.0.1.11:7001,10.0.1.12:7002,10.0.1.13:7003,10.0.1.13:7004,10.0.1.11:7005,10.0.1.12:7006"
+      REDIS_ADDRS: "node-1-data:7501,node-2-data:7502,node-3-data:7503,node-3-data:7504,node-1-data:7505,node-2-data:7506"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
-      REDIS_TLS: "false"
-      SSL_CERT_FILE: ""
+      REDIS_TLS: "true"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
+      - type: bind
+        source: "./provided/tls.d/gateway-4"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
       - type: bind
         source: "./config/gateway-4/app-f53b52ad/placeholder.sh"
         target: /app/placeholder.sh
@@ -659,6 +738,12 @@ services:
         bind:
           create_host_path: false
     network_mode: host
+    hostname: node-2
+    extra_hosts:
+      - "node-1-data:10.0.1.11"
+      - "node-2-data:10.0.1.12"
+      - "node-2:10.0.0.12"
+      - "node-3-data:10.0.1.13"
     healthcheck:
       test:
         - CMD
@@ -691,10 +776,9 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.gateway-4
     labels:
       lurus.component: gateway
       lurus.host: node-2
@@ -712,6 +796,12 @@ services:
       SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run cargo xtask secrets minimal}"
     volumes:
       - "./config/haproxy-2/haproxy:/etc/haproxy:ro"
+      - type: bind
+        source: "./provided/tls.d/haproxy-2"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
@@ -741,10 +831,9 @@ services:
     ulimits:
       nofile: 4512
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.haproxy-2
     labels:
       lurus.component: haproxy
       lurus.host: node-2
@@ -755,17 +844,23 @@ services:
       - sh
       - /app/placeholder.sh
     environment:
-      CLICKHOUSE_DSN: "clickhouse://writer:${CLICKHOUSE_WRITER_PASSWORD:?run cargo xtask secrets minimal}@10.0.2.13:9000/logs"
-      CLICKHOUSE_OWNER_DSN: "clickhouse://lurus_logs:${CLICKHOUSE_OWNER_LURUS_LOGS_PASSWORD:?run cargo xtask secrets minimal}@10.0.2.13:9000/lurus_logs"
-      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:4223"
-      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:5000/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:5001/lurus_provider?sslmode=disable"
+      CLICKHOUSE_DSN: "clickhouse://writer:${CLICKHOUSE_WRITER_PASSWORD:?run cargo xtask secrets minimal}@node-3-monitoring:9440/logs?secure=true"
+      CLICKHOUSE_OWNER_DSN: "clickhouse://lurus_logs:${CLICKHOUSE_OWNER_LURUS_LOGS_PASSWORD:?run cargo xtask secrets minimal}@node-3-monitoring:9440/lurus_logs?secure=true"
+      NATS_URL: "tls://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@node-2-data:4223"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@node-2-data:5000/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@node-2-data:5001/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       PORT: "18130"
-      REDIS_ADDRS: "10.0.1.11:7001,10.0.1.12:7002,10.0.1.13:7003,10.0.1.13:7004,10.0.1.11:7005,10.0.1.12:7006"
+      REDIS_ADDRS: "node-1-data:7501,node-2-data:7502,node-3-data:7503,node-3-data:7504,node-1-data:7505,node-2-data:7506"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
-      REDIS_TLS: "false"
-      SSL_CERT_FILE: ""
+      REDIS_TLS: "true"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
+      - type: bind
+        source: "./provided/tls.d/log-2"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
       - type: bind
         source: "./config/log-2/app/placeholder.sh"
         target: /app/placeholder.sh
@@ -773,6 +868,13 @@ services:
         bind:
           create_host_path: false
     network_mode: host
+    hostname: node-2
+    extra_hosts:
+      - "node-1-data:10.0.1.11"
+      - "node-2-data:10.0.1.12"
+      - "node-2:10.0.0.12"
+      - "node-3-data:10.0.1.13"
+      - "node-3-monitoring:10.0.2.13"
     healthcheck:
       test:
         - CMD
@@ -801,10 +903,9 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.log-2
     labels:
       lurus.component: log
       lurus.host: node-2
@@ -826,6 +927,12 @@ services:
     volumes:
       - "./config/nats-2/nats:/etc/nats:ro"
       - "nats-2-data:/var/tmp"
+      - type: bind
+        source: "./provided/tls.d/nats-2"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
@@ -855,14 +962,14 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.nats-2
     labels:
       lurus.component: nats
       lurus.host: node-2
-      lurus.config: "a308b2c0cd6eb1db"
+      lurus.encryption: required
+      lurus.config: "43ae2a1dc9765e0f"
   nats-exporter-2:
     image: "natsio/prometheus-nats-exporter:0.20.3"
     user: "1000:1000"
@@ -886,10 +993,9 @@ services:
     ulimits:
       nofile: 1024
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.nats-exporter-2
     labels:
       lurus.component: nats
       lurus.host: node-2
@@ -934,10 +1040,9 @@ services:
     ulimits:
       nofile: 4512
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.nats-proxy-2
     labels:
       lurus.component: nats-proxy
       lurus.host: node-2
@@ -956,11 +1061,22 @@ services:
       SESSION_COOKIE_TRUSTED_URL: "https://api.lurus.cn"
       SESSION_SECRET: "${NEW_API_SESSION_SECRET:?run cargo xtask secrets minimal}"
       SHUTDOWN_TIMEOUT_SECONDS: "300"
-      SQL_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:6432/lurus_provider?sslmode=disable"
+      SQL_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@node-2-data:6432/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       SQL_MAX_IDLE_CONNS: "10"
       SQL_MAX_OPEN_CONNS: "50"
       SYNC_FREQUENCY: "60"
+    volumes:
+      - type: bind
+        source: "./provided/tls.d/new-api-2"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
+    hostname: node-2
+    extra_hosts:
+      - "node-2-data:10.0.1.12"
+      - "node-2:10.0.0.12"
     healthcheck:
       test:
         - CMD
@@ -993,10 +1109,9 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.new-api-2
     labels:
       lurus.component: new-api
       lurus.host: node-2
@@ -1046,10 +1161,9 @@ services:
     ulimits:
       nofile: 9216
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.nginx-2
     labels:
       lurus.component: nginx
       lurus.host: node-2
@@ -1071,10 +1185,9 @@ services:
     ulimits:
       nofile: 1024
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.nginx-exporter-2
     labels:
       lurus.component: nginx
       lurus.host: node-2
@@ -1116,10 +1229,9 @@ services:
     ulimits:
       nofile: 1024
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.node-exporter-node-2
     labels:
       lurus.component: node-exporter
       lurus.host: node-2
@@ -1138,12 +1250,17 @@ services:
       - sh
       - /etc/pgbackrest/start.sh
       - sh
+      - /etc/patroni/tls.sh
+      - sh
       - /etc/patroni/start.sh
       - patroni
       - /etc/patroni/patroni.yml
     environment:
+      CURL_CA_BUNDLE: /etc/cluster-tls/ca.crt
       LINK_ADDRESS: "10.0.1.12"
       LINK_SECRET: "${BACKUPS_LINK:?run cargo xtask secrets minimal}"
+      PATRONI_ETCD3_CERT: /etc/cluster-tls/tls.crt
+      PATRONI_ETCD3_KEY: /etc/cluster-tls/tls.key
       PATRONI_REPLICATION_PASSWORD: "${PG_REPLICATION_PASSWORD:?run cargo xtask secrets minimal}"
       PATRONI_RESTAPI_PASSWORD: "${PG_REST_PASSWORD:?run cargo xtask secrets minimal}"
       PATRONI_REWIND_PASSWORD: "${PG_REWIND_PASSWORD:?run cargo xtask secrets minimal}"
@@ -1160,13 +1277,19 @@ services:
       - "./config/pg-2/pgbackrest:/mnt/config/etc/pgbackrest:ro"
       - "./lib/pgbackrest:/mnt/lib/etc/pgbackrest:ro"
       - "pg-2-data:/var/lib/postgresql/data"
+      - type: bind
+        source: "./provided/tls.d/pg-2"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
         - CMD
         - sh
         - "-c"
-        - "curl -fsS -o /dev/null --max-time 4 http://10.0.1.12:8008/liveness && ! find /var/lib/postgresql/data/pgdata/postmaster.pid -mmin +2 -exec sed -n 's/^starting.*/PostgreSQL is still starting up, and refuses every client/p' {} + 2>/dev/null | grep . >&2"
+        - "curl -fsS -o /dev/null --max-time 4 https://10.0.1.12:8008/liveness && ! find /var/lib/postgresql/data/pgdata/postmaster.pid -mmin +2 -exec sed -n 's/^starting.*/PostgreSQL is still starting up, and refuses every client/p' {} + 2>/dev/null | grep . >&2"
       interval: "45s"
       timeout: "5s"
       retries: 1
@@ -1189,24 +1312,30 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.pg-2
     labels:
       lurus.component: pg
       lurus.host: node-2
-      lurus.config: "0e320a25c30bab80"
+      lurus.encryption: required
+      lurus.config: "1cbcf67120e21ed0"
   pg-exporter-2:
     image: "quay.io/prometheuscommunity/postgres-exporter:v0.20.1"
     command:
       - "--web.listen-address=10.0.1.12:9187"
       - "--extend.query-path=/etc/postgres-exporter/queries.yml"
     environment:
-      DATA_SOURCE_NAME: "postgresql://monitor@10.0.1.12:5432/postgres?sslmode=disable"
+      DATA_SOURCE_NAME: "postgresql://monitor@10.0.1.12:5432/postgres?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       PGPASSWORD: "${PG_MONITOR_PASSWORD:?run cargo xtask secrets minimal}"
     volumes:
       - "./config/pg-exporter-2/postgres-exporter:/etc/postgres-exporter:ro"
+      - type: bind
+        source: "./provided/tls.d/pg-exporter-2"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
@@ -1233,10 +1362,9 @@ services:
     ulimits:
       nofile: 1024
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.pg-exporter-2
     labels:
       lurus.component: pg
       lurus.host: node-2
@@ -1253,6 +1381,12 @@ services:
       SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run cargo xtask secrets minimal}"
     volumes:
       - "./config/pgbouncer-2/pgbouncer:/etc/pgbouncer:ro"
+      - type: bind
+        source: "./provided/tls.d/pgbouncer-2"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
@@ -1282,21 +1416,28 @@ services:
     ulimits:
       nofile: 2048
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.pgbouncer-2
     labels:
       lurus.component: pgbouncer
       lurus.host: node-2
+      lurus.encryption: required
       lurus.config: "e6ce18307463bdf2"
   pgbouncer-exporter-2:
     image: "prometheuscommunity/pgbouncer-exporter:v0.10.2"
     command:
-      - "--pgBouncer.connectionString=postgres://stats@10.0.1.12:6432/pgbouncer?sslmode=disable"
+      - "--pgBouncer.connectionString=postgres://stats@10.0.1.12:6432/pgbouncer?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       - "--web.listen-address=10.0.1.12:9127"
     environment:
       PGPASSWORD: "${PGBOUNCER_STATS_PASSWORD:?run cargo xtask secrets minimal}"
+    volumes:
+      - type: bind
+        source: "./provided/tls.d/pgbouncer-exporter-2"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     restart: unless-stopped
     read_only: true
@@ -1309,10 +1450,9 @@ services:
     ulimits:
       nofile: 1024
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.pgbouncer-exporter-2
     labels:
       lurus.component: pgbouncer
       lurus.host: node-2
@@ -1337,6 +1477,12 @@ services:
       - "./config/prometheus-2/prometheus:/etc/prometheus:ro"
       - "./config/prometheus-2/prometheus-rules:/etc/prometheus-rules:ro"
       - "prometheus-2-data:/prometheus"
+      - type: bind
+        source: "./provided/tls.d/prometheus-2"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
@@ -1365,10 +1511,9 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.prometheus-2
     labels:
       lurus.component: prometheus
       lurus.host: node-2
@@ -1379,15 +1524,21 @@ services:
       - sh
       - /app/placeholder.sh
     environment:
-      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:4223"
-      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:5000/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.12:5001/lurus_provider?sslmode=disable"
+      NATS_URL: "tls://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@node-2-data:4223"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@node-2-data:5000/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@node-2-data:5001/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       PORT: "18110"
-      REDIS_ADDRS: "10.0.1.11:7001,10.0.1.12:7002,10.0.1.13:7003,10.0.1.13:7004,10.0.1.11:7005,10.0.1.12:7006"
+      REDIS_ADDRS: "node-1-data:7501,node-2-data:7502,node-3-data:7503,node-3-data:7504,node-1-data:7505,node-2-data:7506"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
-      REDIS_TLS: "false"
-      SSL_CERT_FILE: ""
+      REDIS_TLS: "true"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
+      - type: bind
+        source: "./provided/tls.d/provider-2"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
       - type: bind
         source: "./config/provider-2/app/placeholder.sh"
         target: /app/placeholder.sh
@@ -1395,6 +1546,12 @@ services:
         bind:
           create_host_path: false
     network_mode: host
+    hostname: node-2
+    extra_hosts:
+      - "node-1-data:10.0.1.11"
+      - "node-2-data:10.0.1.12"
+      - "node-2:10.0.0.12"
+      - "node-3-data:10.0.1.13"
     healthcheck:
       test:
         - CMD
@@ -1423,10 +1580,9 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.provider-2
     labels:
       lurus.component: provider
       lurus.host: node-2
@@ -1443,14 +1599,23 @@ services:
     volumes:
       - "./config/redis-2/redis:/etc/redis:ro"
       - "redis-2-data:/data"
+      - type: bind
+        source: "./provided/tls.d/redis-2"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
         - CMD
         - redis-cli
+        - "--tls"
+        - "--cacert"
+        - /etc/cluster-tls/ca.crt
         - "-e"
         - "-p"
-        - "7002"
+        - "7502"
         - ping
       interval: "45s"
       timeout: "3s"
@@ -1463,18 +1628,18 @@ services:
     security_opt:
       - "no-new-privileges:true"
     stop_grace_period: "60s"
-    mem_limit: "1216m"
+    mem_limit: "1280m"
     ulimits:
       nofile: 10240
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.redis-2
     labels:
       lurus.component: redis
       lurus.host: node-2
-      lurus.config: "3867007d5d2b8a72"
+      lurus.encryption: required
+      lurus.config: "935bc091ca47b848"
   redis-6:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -1487,14 +1652,23 @@ services:
     volumes:
       - "./config/redis-6/redis:/etc/redis:ro"
       - "redis-6-data:/data"
+      - type: bind
+        source: "./provided/tls.d/redis-6"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
         - CMD
         - redis-cli
+        - "--tls"
+        - "--cacert"
+        - /etc/cluster-tls/ca.crt
         - "-e"
         - "-p"
-        - "7006"
+        - "7506"
         - ping
       interval: "45s"
       timeout: "3s"
@@ -1507,26 +1681,34 @@ services:
     security_opt:
       - "no-new-privileges:true"
     stop_grace_period: "60s"
-    mem_limit: "1216m"
+    mem_limit: "1280m"
     ulimits:
       nofile: 10240
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.redis-6
     labels:
       lurus.component: redis
       lurus.host: node-2
-      lurus.config: "452d514096564e2d"
+      lurus.encryption: required
+      lurus.config: "34785edcb6c8b7a8"
   redis-exporter-2:
     image: "oliver006/redis_exporter:v1.97.0-alpine"
     command:
       - "--web.listen-address=10.0.1.12:9121"
       - "--redis.user=metrics"
       - "--config-command=-"
+      - "--tls-ca-cert-file=/etc/cluster-tls/ca.crt"
     environment:
       REDIS_PASSWORD: none
+    volumes:
+      - type: bind
+        source: "./provided/tls.d/redis-exporter-2"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     restart: unless-stopped
     read_only: true
@@ -1539,10 +1721,9 @@ services:
     ulimits:
       nofile: 1024
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.redis-exporter-2
     labels:
       lurus.component: redis
       lurus.host: node-2

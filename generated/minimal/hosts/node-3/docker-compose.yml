@@ -44,10 +44,9 @@ services:
     ulimits:
       nofile: 1024
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.alertmanager-3
     labels:
       lurus.component: alertmanager
       lurus.host: node-3
@@ -61,15 +60,21 @@ services:
       - sh
       - /app/placeholder.sh
     environment:
-      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:4223"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:5000/lurus_billing?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:5001/lurus_billing?sslmode=disable"
+      NATS_URL: "tls://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@node-3-data:4223"
+      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@node-3-data:5000/lurus_billing?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
+      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets minimal}@node-3-data:5001/lurus_billing?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       PORT: "18120"
-      REDIS_ADDRS: "10.0.1.11:7001,10.0.1.12:7002,10.0.1.13:7003,10.0.1.13:7004,10.0.1.11:7005,10.0.1.12:7006"
+      REDIS_ADDRS: "node-1-data:7501,node-2-data:7502,node-3-data:7503,node-3-data:7504,node-1-data:7505,node-2-data:7506"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
-      REDIS_TLS: "false"
-      SSL_CERT_FILE: ""
+      REDIS_TLS: "true"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
+      - type: bind
+        source: "./provided/tls.d/billing-3"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
       - type: bind
         source: "./config/billing-3/app/placeholder.sh"
         target: /app/placeholder.sh
@@ -77,6 +82,12 @@ services:
         bind:
           create_host_path: false
     network_mode: host
+    hostname: node-3
+    extra_hosts:
+      - "node-1-data:10.0.1.11"
+      - "node-2-data:10.0.1.12"
+      - "node-3-data:10.0.1.13"
+      - "node-3:10.0.0.13"
     healthcheck:
       test:
         - CMD
@@ -105,10 +116,9 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.billing-3
     labels:
       lurus.component: billing
       lurus.host: node-3
@@ -152,10 +162,9 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.caddy-3
     labels:
       lurus.component: caddy
       lurus.host: node-3
@@ -174,6 +183,12 @@ services:
     volumes:
       - "./config/clickhouse-1/clickhouse:/etc/clickhouse:ro"
       - "clickhouse-1-data:/var/tmp"
+      - type: bind
+        source: "./provided/tls.d/clickhouse-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
@@ -184,12 +199,14 @@ services:
         - /dev/null
         - "-T"
         - "3"
-        - "http://10.0.2.13:8123/ping"
+        - "--no-check-certificate"
+        - "https://10.0.2.13:8443/ping"
       interval: "10s"
       timeout: "5s"
       retries: 3
       start_period: "60s"
     restart: unless-stopped
+    init: true
     read_only: true
     tmpfs:
       - "/var/lib/clickhouse:size=512m"
@@ -203,14 +220,14 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.clickhouse-1
     labels:
       lurus.component: clickhouse
       lurus.host: node-3
-      lurus.config: "dad8f35e9c78fb32"
+      lurus.encryption: required
+      lurus.config: "b753767153667240"
   clickhouse-schema:
     image: "clickhouse/clickhouse-server:26.8.36.3-alpine"
     user: "101:101"
@@ -221,6 +238,12 @@ services:
       CLICKHOUSE_ADMIN_PASSWORD: "${CLICKHOUSE_ADMIN_PASSWORD:?run cargo xtask secrets minimal}"
     volumes:
       - "./config/clickhouse-schema/clickhouse:/etc/clickhouse:ro"
+      - type: bind
+        source: "./provided/tls.d/clickhouse-schema"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     depends_on:
       clickhouse-1:
@@ -240,14 +263,13 @@ services:
     ulimits:
       nofile: 1024
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.clickhouse-schema
     labels:
       lurus.component: clickhouse
       lurus.host: node-3
-      lurus.config: "8854b13480cd05e2"
+      lurus.config: "f778fc1f336e3062"
   consul-3:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"
@@ -260,17 +282,24 @@ services:
       CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run cargo xtask secrets minimal}"
       CONSUL_HTTP_ADDR: "127.0.0.1:8500"
       GOMEMLIMIT: "483183819B"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
       - "./config/consul-3/agent:/etc/consul/agent:ro"
       - "./config/consul-3/on-node-3:/etc/consul/on-node-3:ro"
       - "consul-3-data:/consul/data"
+      - type: bind
+        source: "./provided/tls.d/consul-3"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
         - CMD
         - sh
         - "-c"
-        - "wget -q -T 3 -O - http://10.0.1.13:8500/v1/status/leader | grep -q :"
+        - "wget -q -T 3 -O - http://127.0.0.1:8500/v1/status/leader | grep -q :"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -288,26 +317,26 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.consul-3
     labels:
       lurus.component: consul
       lurus.host: node-3
-      lurus.config: "35e5b8376b297182"
+      lurus.encryption: required
+      lurus.config: "1b4d7de47c8aa797"
   etcd-3:
     image: "quay.io/coreos/etcd:v3.5.37"
     command:
       - etcd
       - "--name=etcd-3"
       - "--data-dir=/var/lib/etcd/data"
-      - "--listen-peer-urls=http://10.0.1.13:2380"
-      - "--initial-advertise-peer-urls=http://10.0.1.13:2380"
-      - "--listen-client-urls=http://10.0.1.13:2379"
-      - "--advertise-client-urls=http://10.0.1.13:2379"
+      - "--listen-peer-urls=https://10.0.1.13:2382"
+      - "--initial-advertise-peer-urls=https://10.0.1.13:2382"
+      - "--listen-client-urls=https://10.0.1.13:2379"
+      - "--advertise-client-urls=https://10.0.1.13:2379"
       - "--listen-metrics-urls=http://10.0.1.13:2381"
-      - "--initial-cluster=etcd-1=http://10.0.1.11:2380,etcd-2=http://10.0.1.12:2380,etcd-3=http://10.0.1.13:2380"
+      - "--initial-cluster=etcd-1=https://10.0.1.11:2382,etcd-2=https://10.0.1.12:2382,etcd-3=https://10.0.1.13:2382"
       - "--initial-cluster-state=new"
       - "--initial-cluster-token=minimal-etcd"
       - "--heartbeat-interval=100"
@@ -315,14 +344,32 @@ services:
       - "--auto-compaction-mode=periodic"
       - "--auto-compaction-retention=3600s"
       - "--quota-backend-bytes=2147483648"
+      - "--cert-file=/etc/cluster-tls/tls.crt"
+      - "--key-file=/etc/cluster-tls/tls.key"
+      - "--peer-cert-file=/etc/cluster-tls/tls.crt"
+      - "--peer-key-file=/etc/cluster-tls/tls.key"
+      - "--peer-trusted-ca-file=/etc/cluster-tls/ca.crt"
+      - "--peer-client-cert-auth"
+      - "--trusted-ca-file=/etc/cluster-tls/ca.crt"
+      - "--client-cert-auth"
+    environment:
+      ETCDCTL_CACERT: /etc/cluster-tls/ca.crt
+      ETCDCTL_CERT: /etc/cluster-tls/tls.crt
+      ETCDCTL_KEY: /etc/cluster-tls/tls.key
     volumes:
       - "etcd-3-data:/var/lib/etcd"
+      - type: bind
+        source: "./provided/tls.d/etcd-3"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
         - CMD
         - etcdctl
-        - "--endpoints=http://10.0.1.13:2379"
+        - "--endpoints=https://10.0.1.13:2379"
         - "--command-timeout=4s"
         - endpoint
         - health
@@ -341,13 +388,14 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.etcd-3
     labels:
       lurus.component: etcd
       lurus.host: node-3
+      lurus.encryption: required
+      lurus.client-auth: certificate
   federation-1:
     image: "prom/prometheus:v3.13.5"
     entrypoint:
@@ -397,10 +445,9 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.federation-1
     labels:
       lurus.component: federation
       lurus.host: node-3
@@ -411,15 +458,21 @@ services:
       - sh
       - /app/placeholder.sh
     environment:
-      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:4223"
-      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:5000/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:5001/lurus_provider?sslmode=disable"
+      NATS_URL: "tls://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@node-3-data:4223"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@node-3-data:5000/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@node-3-data:5001/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       PORT: "18100"
-      REDIS_ADDRS: "10.0.1.11:7001,10.0.1.12:7002,10.0.1.13:7003,10.0.1.13:7004,10.0.1.11:7005,10.0.1.12:7006"
+      REDIS_ADDRS: "node-1-data:7501,node-2-data:7502,node-3-data:7503,node-3-data:7504,node-1-data:7505,node-2-data:7506"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
-      REDIS_TLS: "false"
-      SSL_CERT_FILE: ""
+      REDIS_TLS: "true"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
+      - type: bind
+        source: "./provided/tls.d/gateway-5"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
       - type: bind
         source: "./config/gateway-5/app-f53b52ad/placeholder.sh"
         target: /app/placeholder.sh
@@ -433,6 +486,12 @@ services:
         bind:
           create_host_path: false
     network_mode: host
+    hostname: node-3
+    extra_hosts:
+      - "node-1-data:10.0.1.11"
+      - "node-2-data:10.0.1.12"
+      - "node-3-data:10.0.1.13"
+      - "node-3:10.0.0.13"
     healthcheck:
       test:
         - CMD
@@ -465,10 +524,9 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.gateway-5
     labels:
       lurus.component: gateway
       lurus.host: node-3
@@ -480,15 +538,21 @@ services:
       - sh
       - /app/placeholder.sh
     environment:
-      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:4223"
-      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:5000/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:5001/lurus_provider?sslmode=disable"
+      NATS_URL: "tls://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@node-3-data:4223"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@node-3-data:5000/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@node-3-data:5001/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       PORT: "18101"
-      REDIS_ADDRS: "10.0.1.11:7001,10.0.1.12:7002,10.0.1.13:7003,10.0.1.13:7004,10.0.1.11:7005,10.0.1.12:7006"
+      REDIS_ADDRS: "node-1-data:7501,node-2-data:7502,node-3-data:7503,node-3-data:7504,node-1-data:7505,node-2-data:7506"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
-      REDIS_TLS: "false"
-      SSL_CERT_FILE: ""
+      REDIS_TLS: "true"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
+      - type: bind
+        source: "./provided/tls.d/gateway-6"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
       - type: bind
         source: "./config/gateway-6/app-f53b52ad/placeholder.sh"
         target: /app/placeholder.sh
@@ -502,6 +566,12 @@ services:
         bind:
           create_host_path: false
     network_mode: host
+    hostname: node-3
+    extra_hosts:
+      - "node-1-data:10.0.1.11"
+      - "node-2-data:10.0.1.12"
+      - "node-3-data:10.0.1.13"
+      - "node-3:10.0.0.13"
     healthcheck:
       test:
         - CMD
@@ -534,10 +604,9 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.gateway-6
     labels:
       lurus.component: gateway
       lurus.host: node-3
@@ -595,10 +664,9 @@ services:
     ulimits:
       nofile: 1024
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.grafana-1
     labels:
       lurus.component: grafana
       lurus.host: node-3
@@ -616,6 +684,12 @@ services:
       SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run cargo xtask secrets minimal}"
     volumes:
       - "./config/haproxy-3/haproxy:/etc/haproxy:ro"
+      - type: bind
+        source: "./provided/tls.d/haproxy-3"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
@@ -645,10 +719,9 @@ services:
     ulimits:
       nofile: 4512
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.haproxy-3
     labels:
       lurus.component: haproxy
       lurus.host: node-3
@@ -659,17 +732,23 @@ services:
       - sh
       - /app/placeholder.sh
     environment:
-      CLICKHOUSE_DSN: "clickhouse://writer:${CLICKHOUSE_WRITER_PASSWORD:?run cargo xtask secrets minimal}@10.0.2.13:9000/logs"
-      CLICKHOUSE_OWNER_DSN: "clickhouse://lurus_logs:${CLICKHOUSE_OWNER_LURUS_LOGS_PASSWORD:?run cargo xtask secrets minimal}@10.0.2.13:9000/lurus_logs"
-      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:4223"
-      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:5000/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:5001/lurus_provider?sslmode=disable"
+      CLICKHOUSE_DSN: "clickhouse://writer:${CLICKHOUSE_WRITER_PASSWORD:?run cargo xtask secrets minimal}@node-3-monitoring:9440/logs?secure=true"
+      CLICKHOUSE_OWNER_DSN: "clickhouse://lurus_logs:${CLICKHOUSE_OWNER_LURUS_LOGS_PASSWORD:?run cargo xtask secrets minimal}@node-3-monitoring:9440/lurus_logs?secure=true"
+      NATS_URL: "tls://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@node-3-data:4223"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@node-3-data:5000/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@node-3-data:5001/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       PORT: "18130"
-      REDIS_ADDRS: "10.0.1.11:7001,10.0.1.12:7002,10.0.1.13:7003,10.0.1.13:7004,10.0.1.11:7005,10.0.1.12:7006"
+      REDIS_ADDRS: "node-1-data:7501,node-2-data:7502,node-3-data:7503,node-3-data:7504,node-1-data:7505,node-2-data:7506"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
-      REDIS_TLS: "false"
-      SSL_CERT_FILE: ""
+      REDIS_TLS: "true"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
+      - type: bind
+        source: "./provided/tls.d/log-3"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
       - type: bind
         source: "./config/log-3/app/placeholder.sh"
         target: /app/placeholder.sh
@@ -677,6 +756,13 @@ services:
         bind:
           create_host_path: false
     network_mode: host
+    hostname: node-3
+    extra_hosts:
+      - "node-1-data:10.0.1.11"
+      - "node-2-data:10.0.1.12"
+      - "node-3-data:10.0.1.13"
+      - "node-3-monitoring:10.0.2.13"
+      - "node-3:10.0.0.13"
     healthcheck:
       test:
         - CMD
@@ -705,10 +791,9 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.log-3
     labels:
       lurus.component: log
       lurus.host: node-3
@@ -730,6 +815,12 @@ services:
     volumes:
       - "./config/nats-3/nats:/etc/nats:ro"
       - "nats-3-data:/var/tmp"
+      - type: bind
+        source: "./provided/tls.d/nats-3"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
@@ -759,14 +850,14 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.nats-3
     labels:
       lurus.component: nats
       lurus.host: node-3
-      lurus.config: "54eddc0a3150cec7"
+      lurus.encryption: required
+      lurus.config: "2a20f3d4511807c7"
   nats-exporter-3:
     image: "natsio/prometheus-nats-exporter:0.20.3"
     user: "1000:1000"
@@ -790,10 +881,9 @@ services:
     ulimits:
       nofile: 1024
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.nats-exporter-3
     labels:
       lurus.component: nats
       lurus.host: node-3
@@ -838,10 +928,9 @@ services:
     ulimits:
       nofile: 4512
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.nats-proxy-3
     labels:
       lurus.component: nats-proxy
       lurus.host: node-3
@@ -860,11 +949,22 @@ services:
       SESSION_COOKIE_TRUSTED_URL: "https://api.lurus.cn"
       SESSION_SECRET: "${NEW_API_SESSION_SECRET:?run cargo xtask secrets minimal}"
       SHUTDOWN_TIMEOUT_SECONDS: "300"
-      SQL_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:6432/lurus_provider?sslmode=disable"
+      SQL_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@node-3-data:6432/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       SQL_MAX_IDLE_CONNS: "10"
       SQL_MAX_OPEN_CONNS: "50"
       SYNC_FREQUENCY: "60"
+    volumes:
+      - type: bind
+        source: "./provided/tls.d/new-api-3"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
+    hostname: node-3
+    extra_hosts:
+      - "node-3-data:10.0.1.13"
+      - "node-3:10.0.0.13"
     healthcheck:
       test:
         - CMD
@@ -897,10 +997,9 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.new-api-3
     labels:
       lurus.component: new-api
       lurus.host: node-3
@@ -950,10 +1049,9 @@ services:
     ulimits:
       nofile: 9216
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.nginx-3
     labels:
       lurus.component: nginx
       lurus.host: node-3
@@ -975,10 +1073,9 @@ services:
     ulimits:
       nofile: 1024
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.nginx-exporter-3
     labels:
       lurus.component: nginx
       lurus.host: node-3
@@ -1020,10 +1117,9 @@ services:
     ulimits:
       nofile: 1024
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.node-exporter-node-3
     labels:
       lurus.component: node-exporter
       lurus.host: node-3
@@ -1042,12 +1138,17 @@ services:
       - sh
       - /etc/pgbackrest/start.sh
       - sh
+      - /etc/patroni/tls.sh
+      - sh
       - /etc/patroni/start.sh
       - patroni
       - /etc/patroni/patroni.yml
     environment:
+      CURL_CA_BUNDLE: /etc/cluster-tls/ca.crt
       LINK_ADDRESS: "10.0.1.13"
       LINK_SECRET: "${BACKUPS_LINK:?run cargo xtask secrets minimal}"
+      PATRONI_ETCD3_CERT: /etc/cluster-tls/tls.crt
+      PATRONI_ETCD3_KEY: /etc/cluster-tls/tls.key
       PATRONI_REPLICATION_PASSWORD: "${PG_REPLICATION_PASSWORD:?run cargo xtask secrets minimal}"
       PATRONI_RESTAPI_PASSWORD: "${PG_REST_PASSWORD:?run cargo xtask secrets minimal}"
       PATRONI_REWIND_PASSWORD: "${PG_REWIND_PASSWORD:?run cargo xtask secrets minimal}"
@@ -1064,13 +1165,19 @@ services:
       - "./config/pg-3/pgbackrest:/mnt/config/etc/pgbackrest:ro"
       - "./lib/pgbackrest:/mnt/lib/etc/pgbackrest:ro"
       - "pg-3-data:/var/lib/postgresql/data"
+      - type: bind
+        source: "./provided/tls.d/pg-3"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
         - CMD
         - sh
         - "-c"
-        - "curl -fsS -o /dev/null --max-time 4 http://10.0.1.13:8008/liveness && ! find /var/lib/postgresql/data/pgdata/postmaster.pid -mmin +2 -exec sed -n 's/^starting.*/PostgreSQL is still starting up, and refuses every client/p' {} + 2>/dev/null | grep . >&2"
+        - "curl -fsS -o /dev/null --max-time 4 https://10.0.1.13:8008/liveness && ! find /var/lib/postgresql/data/pgdata/postmaster.pid -mmin +2 -exec sed -n 's/^starting.*/PostgreSQL is still starting up, and refuses every client/p' {} + 2>/dev/null | grep . >&2"
       interval: "45s"
       timeout: "5s"
       retries: 1
@@ -1093,24 +1200,30 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.pg-3
     labels:
       lurus.component: pg
       lurus.host: node-3
-      lurus.config: "ffa1a16cbf00be91"
+      lurus.encryption: required
+      lurus.config: "aa41bd0b507ab798"
   pg-exporter-3:
     image: "quay.io/prometheuscommunity/postgres-exporter:v0.20.1"
     command:
       - "--web.listen-address=10.0.1.13:9187"
       - "--extend.query-path=/etc/postgres-exporter/queries.yml"
     environment:
-      DATA_SOURCE_NAME: "postgresql://monitor@10.0.1.13:5432/postgres?sslmode=disable"
+      DATA_SOURCE_NAME: "postgresql://monitor@10.0.1.13:5432/postgres?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       PGPASSWORD: "${PG_MONITOR_PASSWORD:?run cargo xtask secrets minimal}"
     volumes:
       - "./config/pg-exporter-3/postgres-exporter:/etc/postgres-exporter:ro"
+      - type: bind
+        source: "./provided/tls.d/pg-exporter-3"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
@@ -1137,10 +1250,9 @@ services:
     ulimits:
       nofile: 1024
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.pg-exporter-3
     labels:
       lurus.component: pg
       lurus.host: node-3
@@ -1157,6 +1269,12 @@ services:
       SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run cargo xtask secrets minimal}"
     volumes:
       - "./config/pgbouncer-3/pgbouncer:/etc/pgbouncer:ro"
+      - type: bind
+        source: "./provided/tls.d/pgbouncer-3"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
@@ -1186,21 +1304,28 @@ services:
     ulimits:
       nofile: 2048
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.pgbouncer-3
     labels:
       lurus.component: pgbouncer
       lurus.host: node-3
+      lurus.encryption: required
       lurus.config: "e79ad24ee1735bad"
   pgbouncer-exporter-3:
     image: "prometheuscommunity/pgbouncer-exporter:v0.10.2"
     command:
-      - "--pgBouncer.connectionString=postgres://stats@10.0.1.13:6432/pgbouncer?sslmode=disable"
+      - "--pgBouncer.connectionString=postgres://stats@10.0.1.13:6432/pgbouncer?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       - "--web.listen-address=10.0.1.13:9127"
     environment:
       PGPASSWORD: "${PGBOUNCER_STATS_PASSWORD:?run cargo xtask secrets minimal}"
+    volumes:
+      - type: bind
+        source: "./provided/tls.d/pgbouncer-exporter-3"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     restart: unless-stopped
     read_only: true
@@ -1213,10 +1338,9 @@ services:
     ulimits:
       nofile: 1024
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.pgbouncer-exporter-3
     labels:
       lurus.component: pgbouncer
       lurus.host: node-3
@@ -1227,15 +1351,21 @@ services:
       - sh
       - /app/placeholder.sh
     environment:
-      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:4223"
-      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:5000/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@10.0.1.13:5001/lurus_provider?sslmode=disable"
+      NATS_URL: "tls://app:${NATS_APP_PASSWORD:?run cargo xtask secrets minimal}@node-3-data:4223"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@node-3-data:5000/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets minimal}@node-3-data:5001/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       PORT: "18110"
-      REDIS_ADDRS: "10.0.1.11:7001,10.0.1.12:7002,10.0.1.13:7003,10.0.1.13:7004,10.0.1.11:7005,10.0.1.12:7006"
+      REDIS_ADDRS: "node-1-data:7501,node-2-data:7502,node-3-data:7503,node-3-data:7504,node-1-data:7505,node-2-data:7506"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets minimal}"
-      REDIS_TLS: "false"
-      SSL_CERT_FILE: ""
+      REDIS_TLS: "true"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
+      - type: bind
+        source: "./provided/tls.d/provider-3"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
       - type: bind
         source: "./config/provider-3/app/placeholder.sh"
         target: /app/placeholder.sh
@@ -1243,6 +1373,12 @@ services:
         bind:
           create_host_path: false
     network_mode: host
+    hostname: node-3
+    extra_hosts:
+      - "node-1-data:10.0.1.11"
+      - "node-2-data:10.0.1.12"
+      - "node-3-data:10.0.1.13"
+      - "node-3:10.0.0.13"
     healthcheck:
       test:
         - CMD
@@ -1271,10 +1407,9 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.provider-3
     labels:
       lurus.component: provider
       lurus.host: node-3
@@ -1291,14 +1426,23 @@ services:
     volumes:
       - "./config/redis-3/redis:/etc/redis:ro"
       - "redis-3-data:/data"
+      - type: bind
+        source: "./provided/tls.d/redis-3"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
         - CMD
         - redis-cli
+        - "--tls"
+        - "--cacert"
+        - /etc/cluster-tls/ca.crt
         - "-e"
         - "-p"
-        - "7003"
+        - "7503"
         - ping
       interval: "45s"
       timeout: "3s"
@@ -1311,18 +1455,18 @@ services:
     security_opt:
       - "no-new-privileges:true"
     stop_grace_period: "60s"
-    mem_limit: "1216m"
+    mem_limit: "1280m"
     ulimits:
       nofile: 10240
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.redis-3
     labels:
       lurus.component: redis
       lurus.host: node-3
-      lurus.config: "6ee8da39c1bfab6d"
+      lurus.encryption: required
+      lurus.config: "326022fccb2ec62b"
   redis-4:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -1335,14 +1479,23 @@ services:
     volumes:
       - "./config/redis-4/redis:/etc/redis:ro"
       - "redis-4-data:/data"
+      - type: bind
+        source: "./provided/tls.d/redis-4"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
         - CMD
         - redis-cli
+        - "--tls"
+        - "--cacert"
+        - /etc/cluster-tls/ca.crt
         - "-e"
         - "-p"
-        - "7004"
+        - "7504"
         - ping
       interval: "45s"
       timeout: "3s"
@@ -1355,26 +1508,34 @@ services:
     security_opt:
       - "no-new-privileges:true"
     stop_grace_period: "60s"
-    mem_limit: "1216m"
+    mem_limit: "1280m"
     ulimits:
       nofile: 10240
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.redis-4
     labels:
       lurus.component: redis
       lurus.host: node-3
-      lurus.config: "ab2cd70e24fb5998"
+      lurus.encryption: required
+      lurus.config: "c211c61211050546"
   redis-exporter-3:
     image: "oliver006/redis_exporter:v1.97.0-alpine"
     command:
       - "--web.listen-address=10.0.1.13:9121"
       - "--redis.user=metrics"
       - "--config-command=-"
+      - "--tls-ca-cert-file=/etc/cluster-tls/ca.crt"
     environment:
       REDIS_PASSWORD: none
+    volumes:
+      - type: bind
+        source: "./provided/tls.d/redis-exporter-3"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     restart: unless-stopped
     read_only: true
@@ -1387,10 +1548,9 @@ services:
     ulimits:
       nofile: 1024
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-minimal.redis-exporter-3
     labels:
       lurus.component: redis
       lurus.host: node-3

@@ -36,7 +36,7 @@ END
 timeout 7 clickhouse-client --config-file=\"\$folder/client.xml\" \${3:+--secure} --host=\"\$1\" --port=\"\$2\" \\
 --query=\"\$4\" 2>\"\$folder/error\" && exit
 { grep 'Code: ' \"\$folder/error\" || cat \"\$folder/error\"; } | sed 's/.*Exception: //; q'
-exit 1" sh 10.0.2.13 9000 '' 'INSERT INTO logs.events SELECT * FROM logs.events WHERE 0' &
+exit 1" sh 10.0.2.13 9440 /etc/cluster-tls/ca.crt 'INSERT INTO logs.events SELECT * FROM logs.events WHERE 0' &
 probe consul 'a consistent read' docker exec lurus-minimal-consul-3-1 sh -c "set -eu
 answer=\$(curl -sS --max-time 12 \"http://\$CONSUL_HTTP_ADDR/v1/catalog/services?consistent\") || exit 75
 case \$answer in
@@ -155,5 +155,5 @@ if (!seen[master]++) print key, master
 END { if (!key) print 1, "this member" }'\'' | while read -r key master; do
 reply=$(briefly "$@" -c del "client-probe:$key" </dev/null) || true
 [ "$reply" = 0 ] || fail "$master: $reply"
-done' sh redis-cli -p 7003 &
+done' sh redis-cli --tls --cacert /etc/cluster-tls/ca.crt -p 7503 &
 wait

@@ -205,6 +205,13 @@ data:
       inbox=$(head -c 12 /dev/urandom | od -An -tx1 | tr -d ' \n')
       calls=0
       line # INFO
+      # TLS begins here. `ssl_client` begins late, because it reads no input that comes while it waits for the server.
+      rm -f /tmp/to /tmp/from
+      mkfifo /tmp/to /tmp/from || exit 3
+      exec 9<&0
+      (sleep 0.2 && SSL_CERT_FILE=/etc/cluster-tls/ca.crt exec ssl_client -s 9 -n "${server%:*}") </tmp/to >/tmp/from &
+      trap 'kill $! 2>/dev/null' EXIT
+      exec >/tmp/to </tmp/from
       printf 'CONNECT {"verbose":false,"pedantic":false,"lang":"sh","version":"0","protocol":1,"headers":true,"no_responders":true,"user":"%s","pass":"%s"}\r\n' "$NATS_USER" "$NATS_PASSWORD"
       printf 'SUB _INBOX.%s.* 1\r\nPING\r\n' "$inbox"
       while line; do

@@ -59,7 +59,11 @@ data:
     tcp_keepcnt = 3
     # Nothing in between closes connections to a lost server: one that takes nothing for so many milliseconds is given up.
     tcp_user_timeout = 15000
-    server_tls_sslmode = disable
+    client_tls_sslmode = require
+    client_tls_cert_file = /etc/cluster-tls/tls.crt
+    client_tls_key_file = /etc/cluster-tls/tls.key
+    server_tls_sslmode = verify-full
+    server_tls_ca_file = /etc/cluster-tls/ca.crt
 
     log_connections = 0
     log_disconnections = 0

@@ -160,6 +160,9 @@ data:
               instance: node-exporter-node-3
               host: node-3
       - job_name: pg
+        scheme: https
+        tls_config:
+          ca_file: /etc/cluster-tls/ca.crt
         metrics_path: /metrics
         static_configs:
           - targets:
@@ -230,32 +233,32 @@ data:
               - "redis-exporter-1.redis-exporter.lurus-minimal.svc.cluster.local:9121"
             labels:
               instance: redis-1
-              __param_target: "redis://redis-1.redis.lurus-minimal.svc.cluster.local:7001"
+              __param_target: "rediss://redis-1.redis.lurus-minimal.svc.cluster.local:7501"
           - targets:
               - "redis-exporter-2.redis-exporter.lurus-minimal.svc.cluster.local:9121"
             labels:
               instance: redis-2
-              __param_target: "redis://redis-2.redis.lurus-minimal.svc.cluster.local:7001"
+              __param_target: "rediss://redis-2.redis.lurus-minimal.svc.cluster.local:7501"
           - targets:
               - "redis-exporter-3.redis-exporter.lurus-minimal.svc.cluster.local:9121"
             labels:
               instance: redis-3
-              __param_target: "redis://redis-3.redis.lurus-minimal.svc.cluster.local:7001"
+              __param_target: "rediss://redis-3.redis.lurus-minimal.svc.cluster.local:7501"
           - targets:
               - "redis-exporter-3.redis-exporter.lurus-minimal.svc.cluster.local:9121"
             labels:
               instance: redis-4
-              __param_target: "redis://redis-4.redis.lurus-minimal.svc.cluster.local:7001"
+              __param_target: "rediss://redis-4.redis.lurus-minimal.svc.cluster.local:7501"
           - targets:
               - "redis-exporter-1.redis-exporter.lurus-minimal.svc.cluster.local:9121"
             labels:
               instance: redis-5
-              __param_target: "redis://redis-5.redis.lurus-minimal.svc.cluster.local:7001"
+              __param_target: "rediss://redis-5.redis.lurus-minimal.svc.cluster.local:7501"
           - targets:
               - "redis-exporter-2.redis-exporter.lurus-minimal.svc.cluster.local:9121"
             labels:
               instance: redis-6
-              __param_target: "redis://redis-6.redis.lurus-minimal.svc.cluster.local:7001"
+              __param_target: "rediss://redis-6.redis.lurus-minimal.svc.cluster.local:7501"
       - job_name: sync
         metrics_path: /metrics
         static_configs:
@@ -466,6 +469,9 @@ data:
               instance: node-exporter-node-3
               host: node-3
       - job_name: pg
+        scheme: https
+        tls_config:
+          ca_file: /etc/cluster-tls/ca.crt
         metrics_path: /metrics
         static_configs:
           - targets:
@@ -536,32 +542,32 @@ data:
               - "redis-exporter-1.redis-exporter.lurus-minimal.svc.cluster.local:9121"
             labels:
               instance: redis-1
-              __param_target: "redis://redis-1.redis.lurus-minimal.svc.cluster.local:7001"
+              __param_target: "rediss://redis-1.redis.lurus-minimal.svc.cluster.local:7501"
           - targets:
               - "redis-exporter-2.redis-exporter.lurus-minimal.svc.cluster.local:9121"
             labels:
               instance: redis-2
-              __param_target: "redis://redis-2.redis.lurus-minimal.svc.cluster.local:7001"
+              __param_target: "rediss://redis-2.redis.lurus-minimal.svc.cluster.local:7501"
           - targets:
               - "redis-exporter-3.redis-exporter.lurus-minimal.svc.cluster.local:9121"
             labels:
               instance: redis-3
-              __param_target: "redis://redis-3.redis.lurus-minimal.svc.cluster.local:7001"
+              __param_target: "rediss://redis-3.redis.lurus-minimal.svc.cluster.local:7501"
           - targets:
               - "redis-exporter-3.redis-exporter.lurus-minimal.svc.cluster.local:9121"
             labels:
               instance: redis-4
-              __param_target: "redis://redis-4.redis.lurus-minimal.svc.cluster.local:7001"
+              __param_target: "rediss://redis-4.redis.lurus-minimal.svc.cluster.local:7501"
           - targets:
               - "redis-exporter-1.redis-exporter.lurus-minimal.svc.cluster.local:9121"
             labels:
               instance: redis-5
-              __param_target: "redis://redis-5.redis.lurus-minimal.svc.cluster.local:7001"
+              __param_target: "rediss://redis-5.redis.lurus-minimal.svc.cluster.local:7501"
           - targets:
               - "redis-exporter-2.redis-exporter.lurus-minimal.svc.cluster.local:9121"
             labels:
               instance: redis-6
-              __param_target: "redis://redis-6.redis.lurus-minimal.svc.cluster.local:7001"
+              __param_target: "rediss://redis-6.redis.lurus-minimal.svc.cluster.local:7501"
       - job_name: sync
         metrics_path: /metrics
         static_configs:
@@ -638,7 +644,7 @@ data:
             annotations:
               summary: "Alertmanager {{ $labels.instance }} is down"
               description: "The other members still send notifications; without any member, none are sent. Check its log{{ with $labels.host }} on {{ . }}{{ end }}: it does not start with an invalid configuration."
-              runbook_url: "book/k3s/README.md#alertmanagerdown"
+              runbook_url: "book/k3s/components/alertmanager.md#member-fails"
           - alert: AlertmanagerConfigReloadFailed
             expr: "alertmanager_config_last_reload_successful{job=\"alertmanager\"} == 0"
             for: "5m"
@@ -647,7 +653,7 @@ data:
             annotations:
               summary: "{{ $labels.instance }} still uses its old configuration"
               description: "It rejected the new configuration file, so new receivers get no notifications. Its log names the line."
-              runbook_url: "book/k3s/README.md#alertmanagerconfigreloadfailed"
+              runbook_url: "book/k3s/components/alertmanager.md#rejected"
           - alert: AlertmanagerNotificationsFailing
             expr: "sum by (job, integration) (rate(alertmanager_notifications_failed_total{job=\"alertmanager\"}[5m])) > 0"
             for: "5m"
@@ -656,7 +662,7 @@ data:
             annotations:
               summary: "notifications through {{ $labels.integration }} fail"
               description: "A receiver rejects notifications, or is unreachable. The log of each member says why: most often an expired token or password. Until this is fixed, watch the alerts in the Alertmanager web UI."
-              runbook_url: "book/k3s/README.md#alertmanagernotificationsfailing"
+              runbook_url: "book/k3s/components/alertmanager.md#not-sent"
           - alert: AlertmanagerClusterSplit
             expr: "alertmanager_cluster_members{job=\"alertmanager\"} < 3"
             for: "10m"
@@ -665,6 +671,7 @@ data:
             annotations:
               summary: "{{ $labels.instance }} does not see all Alertmanager members"
               description: "Members that do not see each other send notifications twice. Check that all members run, and that TCP and UDP pass between their cluster ports."
+              runbook_url: "book/k3s/components/alertmanager.md#members"
   prometheus-rules.backups.yml: |
     # Generated by `cargo xtask gen` from the cluster minimal; do not edit.
     groups:
@@ -678,7 +685,8 @@ data:
             annotations:
               summary: "the backup repository is down"
               description: "No backups are made. PostgreSQL keeps working, and queues its WAL up to a limit until the repository is up again. Read the logs of {{ $labels.instance }}{{ with $labels.host }} on {{ . }}{{ end }}. If its host is lost, follow \"The backup repository or its host is lost\" in the runbook."
-          - alert: BackupsUntold
+              runbook_url: "book/k3s/components/backups.md#repository-lost"
+          - alert: BackupsMetricsAbsent
             expr: "absent(backup_last_proven_restore_timestamp_seconds{job=\"backups\"}) unless on (job) up{job=\"backups\"} == 0"
             for: "15m"
             labels:
@@ -686,7 +694,8 @@ data:
             annotations:
               summary: "backup metrics are absent"
               description: "The metrics collector does not scrape the repository, so no other backup alert can fire. Compare the collector's scrape jobs with the file that was generated for it."
-          - alert: BackupsRefused
+              runbook_url: "book/k3s/components/backups.md#no-metrics"
+          - alert: BackupRepositoryUnusable
             expr: "backup_repository_ok{job=\"backups\"} == 0"
             for: "5m"
             labels:
@@ -694,7 +703,7 @@ data:
             annotations:
               summary: "the repository cannot take backups"
               description: "The passphrase, the bucket or its key is wrong, the bucket belongs to another target, or the disk is full. The logs of {{ $labels.instance }} say which, and what to do. Then follow \"A backup failed or is missing\" in the runbook."
-              runbook_url: "book/k3s/README.md#backupsrefused"
+              runbook_url: "book/k3s/components/backups.md#not-made"
           - alert: BackupsDiskFull
             expr: "backup_repository_free_bytes{job=\"backups\"} < on (job, instance) 3 * sum by (job, instance) (backup_size_bytes{job=\"backups\"})"
             for: "10m"
@@ -703,6 +712,7 @@ data:
             annotations:
               summary: "the backup disk has no space for three more backups of each store"
               description: "Without space, no more backups are made, and PostgreSQL queues its WAL. Enlarge the disk, or shorten the retention period with `.keep(…)`: the next backup then deletes the oldest. Do not delete files in the repository by hand, since newer backups depend on older ones."
+              runbook_url: "book/k3s/components/backups.md#disk-full"
           - alert: BackupLate
             expr: "time() - backup_last_success_timestamp_seconds{job=\"backups\"} > 32400"
             for: "1h"
@@ -711,6 +721,7 @@ data:
             annotations:
               summary: "{{ $labels.store }} has no recent backup"
               description: "The schedule is: every 6h. The last run failed or did not start, or there has never been one. Follow \"A backup failed or is missing\" in the runbook."
+              runbook_url: "book/k3s/components/backups.md#not-made"
           - alert: BackupFailed
             expr: "backup_last_failure_timestamp_seconds{job=\"backups\"} > backup_last_success_timestamp_seconds{job=\"backups\"}"
             for: "15m"
@@ -719,7 +730,8 @@ data:
             annotations:
               summary: "the last backup of {{ $labels.store }} failed"
               description: "Older ones are still there, and the next run is at its usual time. Follow \"A backup failed or is missing\" in the runbook."
-          - alert: RestoreUnproven
+              runbook_url: "book/k3s/components/backups.md#not-made"
+          - alert: RestoreTestOverdue
             expr: "time() - backup_last_proven_restore_timestamp_seconds{job=\"backups\"} > 615600"
             for: "1h"
             labels:
@@ -727,7 +739,8 @@ data:
             annotations:
               summary: "the last restore test of {{ $labels.store }} failed or did not start"
               description: "Nobody knows whether its backups can be restored. The restore test schedule is: sunday 05:00. There may never have been one. Follow \"A restore test failed or missed the RPO\" in the runbook."
-          - alert: RestoreFailed
+              runbook_url: "book/k3s/components/backups.md#not-proven"
+          - alert: RestoreTestFailed
             expr: "backup_last_failed_restore_timestamp_seconds{job=\"backups\"} > backup_last_proven_restore_timestamp_seconds{job=\"backups\"}"
             for: "1m"
             labels:
@@ -735,6 +748,7 @@ data:
             annotations:
               summary: "the last restore test of {{ $labels.store }} failed"
               description: "If its data were lost now, you might not be able to restore it. Follow \"A restore test failed or missed the RPO\" in the runbook."
+              runbook_url: "book/k3s/components/backups.md#not-proven"
           - alert: BackupCorrupt
             expr: "backup_corrupt{job=\"backups\"} > 0"
             for: "1m"
@@ -743,8 +757,8 @@ data:
             annotations:
               summary: "the newest backup of {{ $labels.store }} has corrupt pages"
               description: "They were read from the primary's disk, so the live data is damaged too. Follow \"A backup has corrupt pages\" in the runbook."
-              runbook_url: "book/k3s/README.md#backupcorrupt"
-          - alert: RestoreLosesCopies
+              runbook_url: "book/k3s/components/backups.md#corrupt"
+          - alert: RestoreTestMissedRpo
             expr: "backup_restore_lost_seconds{job=\"backups\",store=~\"redis|nats\"} > 28860"
             for: "1m"
             labels:
@@ -752,7 +766,8 @@ data:
             annotations:
               summary: "{{ $labels.store }} would have lost more than 8h"
               description: "The last restore test succeeded, but lacked more recent data than the RPO allows. Follow \"A restore test failed or missed the RPO\" in the runbook."
-          - alert: RestoreLosesLog
+              runbook_url: "book/k3s/components/backups.md#not-proven"
+          - alert: RestoreTestMissedWalRpo
             expr: "backup_restore_lost_seconds{job=\"backups\",store=~\"pg\"} > 120"
             for: "1m"
             labels:
@@ -760,7 +775,8 @@ data:
             annotations:
               summary: "{{ $labels.store }} would have lost more than 1m"
               description: "The last restore test succeeded, but lacked more recent data than the RPO allows. Follow \"A restore test failed or missed the RPO\" in the runbook."
-          - alert: ArchiveStands
+              runbook_url: "book/k3s/components/backups.md#not-proven"
+          - alert: WalArchivingStalled
             expr: "time() - backup_archive_newest_timestamp_seconds{job=\"backups\",store=~\"pg\"} > 780"
             for: "15m"
             labels:
@@ -768,8 +784,8 @@ data:
             annotations:
               summary: "WAL archiving of {{ $labels.store }} has stalled"
               description: "Its servers write a little all the time, and should archive WAL at least every 1m. If their data is lost now, everything since the last archived segment is lost. Follow \"WAL archiving is failing\" in the runbook."
-              runbook_url: "book/k3s/README.md#archivestands"
-          - alert: ArchiveHole
+              runbook_url: "book/k3s/components/backups.md#cannot-send"
+          - alert: WalArchiveGap
             expr: "backup_archive_missing_segments{job=\"backups\",store=~\"pg\"} > 0"
             for: "15m"
             labels:
@@ -777,7 +793,8 @@ data:
             annotations:
               summary: "the WAL archive of {{ $labels.store }} has a gap"
               description: "Point-in-time recovery past the gap needs a new backup. The repository has started one, which is not complete yet. If this lasts, follow \"A backup failed or is missing\" in the runbook."
-          - alert: BackupsCannotArchive
+              runbook_url: "book/k3s/components/backups.md#not-made"
+          - alert: BackupsWalArchivingFailing
             expr: "sum by (job, instance) (increase(pg_stat_archiver_failed_count[10m])) > 0 and sum by (job, instance) (increase(pg_stat_archiver_archived_count[10m])) == 0"
             for: "5m"
             labels:
@@ -785,7 +802,8 @@ data:
             annotations:
               summary: "WAL archiving is failing on {{ $labels.instance }}"
               description: "PostgreSQL queues WAL on its own disk, up to a limit. WAL beyond that is dropped, which leaves a gap in the archive. Follow \"WAL archiving is failing\" in the runbook."
-          - alert: RestoreTooSlow
+              runbook_url: "book/k3s/components/backups.md#cannot-send"
+          - alert: RestoreTestMissedRto
             expr: "backup_restore_duration_seconds{job=\"backups\",store=~\"pg|redis|nats\"} > 1800"
             for: "1m"
             labels:
@@ -793,7 +811,8 @@ data:
             annotations:
               summary: "the last restore test of {{ $labels.store }} took longer than the claimed RTO"
               description: "A real restore would take at least as long. Follow \"A restore test failed or missed the RPO\" in the runbook."
-          - alert: DataOutgrewRto
+              runbook_url: "book/k3s/components/backups.md#not-proven"
+          - alert: DataTooLargeForRto
             expr: "backup_data_bytes{job=\"backups\",store=~\"pg|redis|nats\"} > 91226112000"
             for: "1m"
             labels:
@@ -801,6 +820,7 @@ data:
             annotations:
               summary: "{{ $labels.store }} has more data than can be restored within the claimed RTO"
               description: "Write the real size into `.data(…)` of the backups. `cargo xtask check` then says which RTO holds, and whether the disks suffice."
+              runbook_url: "book/k3s/components/backups.md#not-proven"
   prometheus-rules.billing.ready.yml: |
     # Generated by `cargo xtask gen` from the cluster minimal; do not edit.
     groups:
@@ -814,7 +834,7 @@ data:
             annotations:
               summary: "no instance of {{ $labels.service }} passes its readiness check"
               description: "Read the log of an instance. If the alerts of a store fire too, start with those."
-              runbook_url: "book/k3s/README.md#serviceunavailable"
+              runbook_url: "book/k3s/components/billing.md#instance-lost"
           - alert: ServiceInstanceNotReady
             expr: "label_replace(max(prometheus_sd_discovered_targets{config=\"billing.ready\"}), \"service\", \"billing\", \"\", \"\") < 3"
             for: "3m"
@@ -823,6 +843,7 @@ data:
             annotations:
               summary: "an instance of {{ $labels.service }} is not ready"
               description: "The other instances get its requests. `cargo xtask status` says which one it is, and why."
+              runbook_url: "book/k3s/components/billing.md#instance-lost"
   prometheus-rules.billing.yml: |
     # Generated by `cargo xtask gen` from the cluster minimal; do not edit.
     groups:
@@ -836,7 +857,7 @@ data:
             annotations:
               summary: "Service instance {{ $labels.instance }} is down"
               description: "The other instances of billing keep serving. Check the instance's logs. It restarts automatically if its process exits."
-              runbook_url: "book/k3s/README.md#serviceinstancedown"
+              runbook_url: "book/k3s/components/billing.md#instance-lost"
           - alert: BillingJobAbsent
             expr: "absent(up{job=\"billing\"})"
             for: "5m"
@@ -845,7 +866,7 @@ data:
             annotations:
               summary: "Metrics for billing are not being scraped"
               description: "Until this is fixed, no other alert about billing can fire. Compare the running scrape jobs with the generated configuration."
-              runbook_url: "book/k3s/README.md#billingjobabsent"
+              runbook_url: "book/k3s/components/billing.md#not-scraped"
   prometheus-rules.clickhouse.yml: |
     # Generated by `cargo xtask gen` from the cluster minimal; do not edit.
     groups:
@@ -861,7 +882,7 @@ data:
             annotations:
               summary: "ClickHouse {{ $labels.instance }} is down"
               description: "No logs are stored while it is down. Check its server log: a full volume or the memory limit stops it."
-              runbook_url: "book/k3s/README.md#clickhousedown"
+              runbook_url: "book/k3s/components/clickhouse.md#server-lost"
           - alert: ClickHouseInsertsDelayed
             expr: "ClickHouseMetrics_DelayedInserts{job=\"clickhouse\"} > 0"
             for: "5m"
@@ -870,6 +891,7 @@ data:
             annotations:
               summary: "ClickHouse is delaying inserts"
               description: "There are too many small parts: the writer must insert larger batches, at most once a second."
+              runbook_url: "book/k3s/components/clickhouse.md#too-many-parts"
           - alert: ClickHouseInsertsRejected
             expr: "increase(ClickHouseProfileEvents_RejectedInserts{job=\"clickhouse\"}[5m]) > 0"
             for: "0ms"
@@ -878,7 +900,7 @@ data:
             annotations:
               summary: "ClickHouse is rejecting inserts"
               description: "There are far too many small parts: the writer must insert larger batches. Rows that it cannot buffer are lost."
-              runbook_url: "book/k3s/README.md#clickhouseinsertsrejected"
+              runbook_url: "book/k3s/components/clickhouse.md#too-many-parts"
           - alert: ClickHouseQueriesFailing
             expr: "rate(ClickHouseProfileEvents_FailedQuery{job=\"clickhouse\"}[5m]) / (rate(ClickHouseProfileEvents_Query{job=\"clickhouse\"}[5m]) > 0) > 0.1"
             for: "5m"
@@ -887,6 +909,7 @@ data:
             annotations:
               summary: "more than 10 % of ClickHouse queries fail"
               description: "`SELECT query, exception FROM system.query_log WHERE type > 2 ORDER BY event_time DESC LIMIT 10` lists them."
+              runbook_url: "book/k3s/components/clickhouse.md#queries-fail"
   prometheus-rules.federation.yml: |
     # Generated by `cargo xtask gen` from the cluster minimal; do not edit.
     groups:
@@ -904,7 +927,7 @@ data:
             annotations:
               summary: "{{ $labels.instance }} is not connected to any Alertmanager"
               description: "Its alerts are not delivered. Compare `alerting` in its configuration with the Alertmanager members. This alert was sent by another server."
-              runbook_url: "book/k3s/README.md#prometheusnoalertmanager"
+              runbook_url: "book/k3s/components/federation.md#no-alerts"
           - alert: PrometheusNotificationsDropped
             expr: "increase(prometheus_notifications_dropped_total{job=\"federation\"}[5m]) > 0"
             for: "5m"
@@ -913,6 +936,7 @@ data:
             annotations:
               summary: "{{ $labels.instance }} is dropping alert notifications"
               description: "Alertmanager is not responding, or is too slow. Check the Alertmanager members and the network path to them."
+              runbook_url: "book/k3s/components/federation.md#notifications-dropped"
           - alert: PrometheusDown
             expr: "up{job=\"federation\"} == 0"
             for: "2m"
@@ -921,6 +945,7 @@ data:
             annotations:
               summary: "Prometheus {{ $labels.instance }} is down"
               description: "The servers that it federates keep scraping and alerting. Its own aggregates will have a gap. Check its log and its disk{{ with $labels.host }} on {{ . }}{{ end }}: a full volume stops it."
+              runbook_url: "book/k3s/components/federation.md#server-fails"
           - alert: PrometheusConfigReloadFailed
             expr: "prometheus_config_last_reload_successful{job=\"federation\"} == 0"
             for: "5m"
@@ -929,7 +954,7 @@ data:
             annotations:
               summary: "{{ $labels.instance }} failed to reload its configuration"
               description: "It rejected the new files, so new targets and alerts are not in effect. Its log names the line. `cargo xtask verify` finds such a mistake before a rollout."
-              runbook_url: "book/k3s/README.md#prometheusconfigreloadfailed"
+              runbook_url: "book/k3s/components/federation.md#rejected"
           - alert: PrometheusRuleFailures
             expr: "sum by (job, instance) (increase(prometheus_rule_evaluation_failures_total{job=\"federation\"}[5m])) > 0"
             for: "5m"
@@ -938,7 +963,7 @@ data:
             annotations:
               summary: "rule evaluations are failing on {{ $labels.instance }}"
               description: "Their alerts cannot fire. The Rules page shows the error; most often two series match where one is expected."
-              runbook_url: "book/k3s/README.md#prometheusrulefailures"
+              runbook_url: "book/k3s/components/federation.md#no-alerts"
           - alert: PrometheusCompactionsFailing
             expr: "increase(prometheus_tsdb_compactions_failed_total{job=\"federation\"}[3h]) > 0"
             for: "1m"
@@ -947,6 +972,7 @@ data:
             annotations:
               summary: "TSDB compactions are failing on {{ $labels.instance }}"
               description: "Series stay in memory until it runs out. Check the free space on its volume, and its log."
+              runbook_url: "book/k3s/components/federation.md#compactions"
   prometheus-rules.gateway.ready.yml: |
     # Generated by `cargo xtask gen` from the cluster minimal; do not edit.
     groups:
@@ -960,7 +986,7 @@ data:
             annotations:
               summary: "no instance of {{ $labels.service }} passes its readiness check"
               description: "Read the log of an instance. If the alerts of a store fire too, start with those."
-              runbook_url: "book/k3s/README.md#serviceunavailable"
+              runbook_url: "book/k3s/components/gateway.md#instance-lost"
           - alert: ServiceInstanceNotReady
             expr: "label_replace(max(prometheus_sd_discovered_targets{config=\"gateway.ready\"}), \"service\", \"gateway\", \"\", \"\") < 6"
             for: "3m"
@@ -969,6 +995,7 @@ data:
             annotations:
               summary: "an instance of {{ $labels.service }} is not ready"
               description: "The other instances get its requests. `cargo xtask status` says which one it is, and why."
+              runbook_url: "book/k3s/components/gateway.md#instance-lost"
   prometheus-rules.gateway.yml: |
     # Generated by `cargo xtask gen` from the cluster minimal; do not edit.
     groups:
@@ -982,7 +1009,7 @@ data:
             annotations:
               summary: "Service instance {{ $labels.instance }} is down"
               description: "The other instances of gateway keep serving. Check the instance's logs. It restarts automatically if its process exits."
-              runbook_url: "book/k3s/README.md#serviceinstancedown"
+              runbook_url: "book/k3s/components/gateway.md#instance-lost"
           - alert: GatewayJobAbsent
             expr: "absent(up{job=\"gateway\"})"
             for: "5m"
@@ -991,7 +1018,7 @@ data:
             annotations:
               summary: "Metrics for gateway are not being scraped"
               description: "Until this is fixed, no other alert about gateway can fire. Compare the running scrape jobs with the generated configuration."
-              runbook_url: "book/k3s/README.md#gatewayjobabsent"
+              runbook_url: "book/k3s/components/gateway.md#not-scraped"
   prometheus-rules.grafana.yml: |
     # Generated by `cargo xtask gen` from the cluster minimal; do not edit.
     groups:
@@ -1007,6 +1034,7 @@ data:
             annotations:
               summary: "Grafana {{ $labels.instance }} is down"
               description: "Its dashboards are unavailable; alerts do not depend on it. Check its log and its host."
+              runbook_url: "book/k3s/components/grafana.md#instance-lost"
           - alert: GrafanaQueriesFail
             expr: "sum by (job, instance) (rate(grafana_http_request_duration_seconds_count{job=\"grafana\",handler=\"/api/ds/query\",status_code=~\"[45]..\"}[5m])) > 0.1"
             for: "5m"
@@ -1015,6 +1043,7 @@ data:
             annotations:
               summary: "datasource queries from {{ $labels.instance }} are failing"
               description: "The datasource is not responding. Check whether Prometheus is up. Until it is, choose another server at the top of the dashboard."
+              runbook_url: "book/k3s/components/grafana.md#queries-fail"
   prometheus-rules.log.ready.yml: |
     # Generated by `cargo xtask gen` from the cluster minimal; do not edit.
     groups:
@@ -1028,7 +1057,7 @@ data:
             annotations:
               summary: "no instance of {{ $labels.service }} passes its readiness check"
               description: "Read the log of an instance. If the alerts of a store fire too, start with those."
-              runbook_url: "book/k3s/README.md#serviceunavailable"
+              runbook_url: "book/k3s/components/log.md#instance-lost"
           - alert: ServiceInstanceNotReady
             expr: "label_replace(max(prometheus_sd_discovered_targets{config=\"log.ready\"}), \"service\", \"log\", \"\", \"\") < 3"
             for: "3m"
@@ -1037,6 +1066,7 @@ data:
             annotations:
               summary: "an instance of {{ $labels.service }} is not ready"
               description: "The other instances get its requests. `cargo xtask status` says which one it is, and why."
+              runbook_url: "book/k3s/components/log.md#instance-lost"
   prometheus-rules.log.yml: |
     # Generated by `cargo xtask gen` from the cluster minimal; do not edit.
     groups:
@@ -1050,7 +1080,7 @@ data:
             annotations:
               summary: "Service instance {{ $labels.instance }} is down"
               description: "The other instances of log keep serving. Check the instance's logs. It restarts automatically if its process exits."
-              runbook_url: "book/k3s/README.md#serviceinstancedown"
+              runbook_url: "book/k3s/components/log.md#instance-lost"
           - alert: LogJobAbsent
             expr: "absent(up{job=\"log\"})"
             for: "5m"
@@ -1059,7 +1089,7 @@ data:
             annotations:
               summary: "Metrics for log are not being scraped"
               description: "Until this is fixed, no other alert about log can fire. Compare the running scrape jobs with the generated configuration."
-              runbook_url: "book/k3s/README.md#logjobabsent"
+              runbook_url: "book/k3s/components/log.md#not-scraped"
   prometheus-rules.nats.yml: |
     # Generated by `cargo xtask gen` from the cluster minimal; do not edit.
     groups:
@@ -1077,7 +1107,8 @@ data:
             annotations:
               summary: "NATS {{ $labels.instance }} is not monitored"
               description: "The exporter{{ with $labels.host }} on {{ . }}{{ end }} is down, so a failure of this server would go unnoticed. Check its log."
-          - alert: NatsServerGone
+              runbook_url: "book/k3s/components/nats.md#exporter-down"
+          - alert: NatsServerDown
             expr: "up{job=\"nats\"} == 1 unless on (job, instance) gnatsd_healthz_status{job=\"nats\"}"
             for: "2m"
             labels:
@@ -1085,7 +1116,7 @@ data:
             annotations:
               summary: "NATS {{ $labels.instance }} is down"
               description: "Clients have moved to the other servers, if there are any. Streams work while a majority of their replicas is online. Check its log{{ with $labels.host }} on {{ . }}{{ end }}."
-              runbook_url: "book/k3s/README.md#natsservergone"
+              runbook_url: "book/k3s/components/nats.md#server-fails"
           - alert: NatsUnhealthy
             expr: "max by (job, instance) (gnatsd_healthz_status{job=\"nats\"}) == 1"
             for: "1m"
@@ -1094,7 +1125,7 @@ data:
             annotations:
               summary: "NATS {{ $labels.instance }} is unhealthy"
               description: "`/healthz` on its monitoring port shows why. Usually JetStream has no leader yet, or a stream is not current. Do not restart other servers until it is healthy."
-              runbook_url: "book/k3s/README.md#natsunhealthy"
+              runbook_url: "book/k3s/components/nats.md#server-fails"
           - alert: NatsSlowConsumers
             expr: "increase(gnatsd_varz_slow_consumers{job=\"nats\"}[5m]) > 0 unless increase(gnatsd_varz_slow_consumer_stats_clients{job=\"nats\"}[5m]) == 0"
             for: "1m"
@@ -1103,7 +1134,8 @@ data:
             annotations:
               summary: "NATS {{ $labels.instance }} is disconnecting slow consumers"
               description: "These clients lose any messages that are not stored in a stream. The server's log names the clients."
-          - alert: JetStreamDisabled
+              runbook_url: "book/k3s/components/nats.md#slow-consumers"
+          - alert: NatsJetStreamDisabled
             expr: "max by (job, instance) (jetstream_server_jetstream_disabled{job=\"nats\"}) == 1"
             for: "1m"
             labels:
@@ -1111,8 +1143,8 @@ data:
             annotations:
               summary: "NATS {{ $labels.instance }} has disabled JetStream"
               description: "Its store is corrupt or its disk is full; check its log. If you empty its store, the server resynchronizes its replicas from the others."
-              runbook_url: "book/k3s/README.md#jetstreamdisabled"
-          - alert: JetStreamStorageFull
+              runbook_url: "book/k3s/components/nats.md#disabled"
+          - alert: NatsJetStreamStorageFull
             expr: "gnatsd_varz_jetstream_stats_storage{job=\"nats\"} / (gnatsd_varz_jetstream_config_max_storage{job=\"nats\"} > 0) > 0.85"
             for: "5m"
             labels:
@@ -1120,7 +1152,8 @@ data:
             annotations:
               summary: "NATS {{ $labels.instance }} uses more than 85% of its JetStream storage"
               description: "When it is full, publishing fails. Raise `.max_file_store(…)`. Lowering `.max_bytes(…)` of a stream deletes messages."
-          - alert: JetStreamConsumerBacklog
+              runbook_url: "book/k3s/components/nats.md#storage-full"
+          - alert: NatsConsumerBacklog
             expr: "max by (job, stream_name, consumer_name) (jetstream_consumer_num_pending{job=\"nats\",is_consumer_leader=\"true\"}) > 10000"
             for: "10m"
             labels:
@@ -1128,7 +1161,8 @@ data:
             annotations:
               summary: "consumer {{ $labels.consumer_name }} of stream {{ $labels.stream_name }} has a large backlog"
               description: "It reads more slowly than messages are published, or not at all. Check that its application is running."
-          - alert: JetStreamNoMetaLeader
+              runbook_url: "book/k3s/components/nats.md#slow-consumers"
+          - alert: NatsJetStreamNoMetaLeader
             expr: "count by (job, cluster) (jetstream_server_total_streams{job=\"nats\"}) unless on (job, cluster) count by (job, cluster) (jetstream_server_total_streams{job=\"nats\",is_meta_leader=\"true\"})"
             for: "2m"
             labels:
@@ -1136,8 +1170,8 @@ data:
             annotations:
               summary: "NATS cluster {{ $labels.cluster }} has no JetStream meta leader"
               description: "Streams cannot be created or moved, and a stream that loses its leader gets no new one. A majority of the servers is down, or the servers cannot reach each other."
-              runbook_url: "book/k3s/README.md#jetstreamnometaleader"
-          - alert: NATSClusterSizeChanged
+              runbook_url: "book/k3s/components/nats.md#majority-lost"
+          - alert: NatsRoutesMissing
             expr: "min by (job, instance) (gnatsd_varz_remotes{job=\"nats\"}) < 2"
             for: "2m"
             labels:
@@ -1145,8 +1179,8 @@ data:
             annotations:
               summary: "NATS {{ $labels.instance }} is not connected to all other servers"
               description: "A server is down, or there is a network partition. Streams work while a majority is connected. Check which server is missing from the routes of the others."
-              runbook_url: "book/k3s/README.md#natsclustersizechanged"
-          - alert: JetStreamStreamAlmostFull
+              runbook_url: "book/k3s/components/nats.md#server-fails"
+          - alert: NatsStreamAlmostFull
             expr: "max by (job, stream_name) (jetstream_stream_total_bytes{job=\"nats\",stream_name=~\"KV_.+|OBJ_.+\"} / (jetstream_stream_limit_bytes{job=\"nats\"} > 0) > 0.8 or jetstream_stream_total_messages{job=\"nats\",stream_name=~\"KV_.+|OBJ_.+\"} / (jetstream_stream_limit_messages{job=\"nats\"} > 0) > 0.8)"
             for: "1m"
             labels:
@@ -1154,7 +1188,8 @@ data:
             annotations:
               summary: "stream {{ $labels.stream_name }} is more than 80% full"
               description: "When it is full, it rejects writes. Check that its consumers are running, or raise its `.max_bytes(…)`."
-          - alert: JetStreamUnreadMessagesAtRisk
+              runbook_url: "book/k3s/components/nats.md#stream-full"
+          - alert: NatsUnreadMessagesAtRisk
             expr: "max by (job, stream_name) (jetstream_stream_total_bytes{job=\"nats\",stream_name!~\"KV_.+|OBJ_.+\"} / (jetstream_stream_limit_bytes{job=\"nats\"} > 0) > 0.8 or jetstream_stream_total_messages{job=\"nats\",stream_name!~\"KV_.+|OBJ_.+\"} / (jetstream_stream_limit_messages{job=\"nats\"} > 0) > 0.8) and max by (job, stream_name) (jetstream_consumer_num_pending{job=\"nats\"} + jetstream_consumer_num_ack_pending{job=\"nats\"}) / max by (job, stream_name) (jetstream_stream_total_messages{job=\"nats\"}) > 0.8"
             for: "1m"
             labels:
@@ -1162,6 +1197,7 @@ data:
             annotations:
               summary: "stream {{ $labels.stream_name }} is almost full of unread messages"
               description: "When it is full, it deletes its oldest messages or rejects new ones. Check that its consumers are running, or raise its limit."
+              runbook_url: "book/k3s/components/nats.md#stream-full"
   prometheus-rules.new-api.ready.yml: |
     # Generated by `cargo xtask gen` from the cluster minimal; do not edit.
     groups:
@@ -1175,7 +1211,7 @@ data:
             annotations:
               summary: "no instance of {{ $labels.service }} passes its readiness check"
               description: "Read the log of an instance. If the alerts of a store fire too, start with those."
-              runbook_url: "book/k3s/README.md#serviceunavailable"
+              runbook_url: "book/k3s/components/new-api.md#instance-lost"
           - alert: ServiceInstanceNotReady
             expr: "label_replace(max(prometheus_sd_discovered_targets{config=\"new-api.ready\"}), \"service\", \"new-api\", \"\", \"\") < 3"
             for: "3m"
@@ -1184,6 +1220,7 @@ data:
             annotations:
               summary: "an instance of {{ $labels.service }} is not ready"
               description: "The other instances get its requests. `cargo xtask status` says which one it is, and why."
+              runbook_url: "book/k3s/components/new-api.md#instance-lost"
   prometheus-rules.node-exporter.yml: |
     # Generated by `cargo xtask gen` from the cluster minimal; do not edit.
     groups:
@@ -1201,7 +1238,7 @@ data:
             annotations:
               summary: "host {{ $labels.host }} is not reporting metrics"
               description: "The host is down or cut off, or its node exporter has failed. Other alerts about it are not sent meanwhile. `cargo xtask status` shows what still serves."
-              runbook_url: "book/k3s/README.md#hostdown"
+              runbook_url: "book/k3s/components/node-exporter.md#host-down"
           - alert: HostDiskExhausted
             expr: "node_filesystem_avail_bytes{job=\"node-exporter\"} < 536870912 and node_filesystem_avail_bytes{job=\"node-exporter\"} / node_filesystem_size_bytes{job=\"node-exporter\"} < 0.03 and node_filesystem_readonly{job=\"node-exporter\"} == 0"
             for: "0ms"
@@ -1210,7 +1247,7 @@ data:
             annotations:
               summary: "{{ $labels.mountpoint }} on {{ $labels.host }} is full"
               description: "Stores there refuse writes or stop. Other alerts about this host are not sent meanwhile."
-              runbook_url: "book/k3s/README.md#hostdiskexhausted"
+              runbook_url: "book/k3s/components/node-exporter.md#disk-full"
           - alert: HostDiskFull
             expr: "node_filesystem_avail_bytes{job=\"node-exporter\"} / node_filesystem_size_bytes{job=\"node-exporter\"} < 0.1 and node_filesystem_readonly{job=\"node-exporter\"} == 0"
             for: "10m"
@@ -1219,8 +1256,8 @@ data:
             annotations:
               summary: "{{ $labels.mountpoint }} on {{ $labels.host }} has less than 10 % free disk space"
               description: "A full disk stops databases and message queues at once. Find what is growing with `du -xh -d 2 {{ $labels.mountpoint }}`: logs, unused images, WAL retained for a replica that is gone."
-              runbook_url: "book/k3s/README.md#hostdiskfull"
-          - alert: HostDiskFillsInADay
+              runbook_url: "book/k3s/components/node-exporter.md#disk-full"
+          - alert: HostDiskFillingUp
             expr: "predict_linear(node_filesystem_avail_bytes{job=\"node-exporter\"}[6h], 86400) < 0 and node_filesystem_avail_bytes{job=\"node-exporter\"} / node_filesystem_size_bytes{job=\"node-exporter\"} < 0.4"
             for: "1h"
             labels:
@@ -1228,6 +1265,7 @@ data:
             annotations:
               summary: "{{ $labels.mountpoint }} on {{ $labels.host }} will be full within a day at this rate"
               description: "Find what is growing with `du -xh -d 2 {{ $labels.mountpoint }}` before it is urgent."
+              runbook_url: "book/k3s/components/node-exporter.md#disk-full"
           - alert: HostInodesLow
             expr: "node_filesystem_files_free{job=\"node-exporter\"} / (node_filesystem_files{job=\"node-exporter\"} > 0) < 0.1"
             for: "10m"
@@ -1236,6 +1274,7 @@ data:
             annotations:
               summary: "{{ $labels.mountpoint }} on {{ $labels.host }} is running out of inodes"
               description: "Look for a folder with very many small files: `find {{ $labels.mountpoint }} -xdev -type d -size +1M`."
+              runbook_url: "book/k3s/components/node-exporter.md#inodes"
           - alert: HostDiskReadonly
             expr: "min by (job, instance, host, device) (node_filesystem_readonly{job=\"node-exporter\",fstype=~\"ext4|xfs|btrfs\"}) == 1"
             for: "1m"
@@ -1244,7 +1283,7 @@ data:
             annotations:
               summary: "{{ $labels.device }} on {{ $labels.host }} is read-only"
               description: "The kernel remounted it read-only after disk errors: see `dmesg`. Move the programs to another host, then check or replace the disk."
-              runbook_url: "book/k3s/README.md#hostdiskreadonly"
+              runbook_url: "book/k3s/components/node-exporter.md#disk-readonly"
           - alert: HostMemoryLow
             expr: "node_memory_MemAvailable_bytes{job=\"node-exporter\"} / node_memory_MemTotal_bytes{job=\"node-exporter\"} < 0.1"
             for: "10m"
@@ -1253,6 +1292,7 @@ data:
             annotations:
               summary: "{{ $labels.host }} has less than 10 % of its memory available"
               description: "The OOM killer kills processes when memory runs out. Compare each member's usage with its limit. The cause may also be a process outside the cluster."
+              runbook_url: "book/k3s/components/node-exporter.md#memory"
           - alert: HostCpuBusy
             expr: "1 - avg by (job, instance, host) (rate(node_cpu_seconds_total{job=\"node-exporter\",mode=\"idle\"}[5m])) > 0.9"
             for: "15m"
@@ -1261,7 +1301,8 @@ data:
             annotations:
               summary: "CPU usage on {{ $labels.host }} has been above 90 % for 15 minutes"
               description: "Elections and health checks are delayed, and healthy members are treated as failed. Find the busy processes with `top`."
-          - alert: HostKilledForMemory
+              runbook_url: "book/k3s/components/node-exporter.md#cpu"
+          - alert: HostOomKill
             expr: "increase(node_vmstat_oom_kill{job=\"node-exporter\"}[10m]) > 0"
             for: "1m"
             labels:
@@ -1269,6 +1310,7 @@ data:
             annotations:
               summary: "the OOM killer killed a process on {{ $labels.host }}"
               description: "`dmesg` says which one. A container that reached its limit restarts automatically. Raise the limit, or find out what uses the memory."
+              runbook_url: "book/k3s/components/node-exporter.md#memory"
           - alert: HostClockUnsynchronised
             expr: "min_over_time(node_timex_sync_status{job=\"node-exporter\"}[5m]) == 0"
             for: "10m"
@@ -1277,6 +1319,7 @@ data:
             annotations:
               summary: "the clock of {{ $labels.host }} is not synchronised"
               description: "Certificates, leases and the order of log lines depend on it. Check the time service: `timedatectl`, `chronyc tracking`."
+              runbook_url: "book/k3s/components/node-exporter.md#clock"
           - alert: HostClockSkew
             expr: "abs(node_timex_offset_seconds{job=\"node-exporter\"}) > 0.05"
             for: "10m"
@@ -1285,7 +1328,8 @@ data:
             annotations:
               summary: "the clock of {{ $labels.host }} is off by more than 50 ms"
               description: "Check its time service with `chronyc sources`. It may be synchronised to a server whose time is wrong."
-          - alert: HostConnectionsTracked
+              runbook_url: "book/k3s/components/node-exporter.md#clock"
+          - alert: HostConntrackNearLimit
             expr: "node_nf_conntrack_entries{job=\"node-exporter\"} / node_nf_conntrack_entries_limit{job=\"node-exporter\"} > 0.8"
             for: "5m"
             labels:
@@ -1293,6 +1337,7 @@ data:
             annotations:
               summary: "the conntrack table on {{ $labels.host }} is almost full"
               description: "New connections are dropped silently when the table is full. Raise `net.netfilter.nf_conntrack_max`, or find the program that opens so many: `conntrack -L | awk '{print $5}' | sort | uniq -c | sort -rn | head`."
+              runbook_url: "book/k3s/components/node-exporter.md#conntrack"
           - alert: HostRaidDegraded
             expr: "max by (job, host, device) (node_md_disks_required{job=\"node-exporter\"}) > max by (job, host, device) (node_md_disks{job=\"node-exporter\",state=\"active\"})"
             for: "5m"
@@ -1301,6 +1346,7 @@ data:
             annotations:
               summary: "RAID {{ $labels.device }} on {{ $labels.host }} is degraded"
               description: "The next disk that fails may take its data. `cat /proc/mdstat` on the host shows which one is missing."
+              runbook_url: "book/k3s/components/node-exporter.md#raid"
   prometheus-rules.own.team.yml: |
     # Generated by `cargo xtask gen` from the cluster minimal; do not edit.
     groups:
@@ -1331,7 +1377,7 @@ data:
             annotations:
               summary: "Patroni {{ $labels.instance }} is down"
               description: "PostgreSQL may still run there without it. If it was the primary, another member has taken over or is about to. Check its log{{ with $labels.host }} on {{ . }}{{ end }}."
-              runbook_url: "book/k3s/README.md#patronidown"
+              runbook_url: "book/k3s/components/pg.md#member-down"
           - alert: PatroniNoLeader
             expr: "sum by (job, scope) (patroni_primary{job=\"pg\"}) + sum by (job, scope) (patroni_standby_leader{job=\"pg\"}) < 1 unless max by (job, scope) (patroni_postgres_streaming{job=\"pg\"}) == 1"
             for: "1m"
@@ -1340,7 +1386,7 @@ data:
             annotations:
               summary: "PostgreSQL {{ $labels.scope }} has no primary"
               description: "All writes fail. Check whether the platform's election store has quorum, and run `patronictl list`."
-              runbook_url: "book/k3s/README.md#patroninoleader"
+              runbook_url: "book/k3s/components/pg.md#primary-fails"
           - alert: PatroniTwoLeaders
             expr: "sum by (job, scope) (patroni_primary{job=\"pg\"}) > 1"
             for: "1m"
@@ -1349,7 +1395,7 @@ data:
             annotations:
               summary: "PostgreSQL {{ $labels.scope }} has two primaries (split brain)"
               description: "One of them is isolated. `patronictl list` on a member that reaches the platform's election store names the right one; stop the other."
-              runbook_url: "book/k3s/README.md#patronitwoleaders"
+              runbook_url: "book/k3s/components/pg.md#two-primaries"
           - alert: PatroniPostgresDown
             expr: "patroni_postgres_running{job=\"pg\"} == 0"
             for: "15m"
@@ -1358,7 +1404,7 @@ data:
             annotations:
               summary: "PostgreSQL is not running on {{ $labels.instance }}"
               description: "Patroni is still cloning the primary, or cannot start PostgreSQL: its log says which. To reinitialize a damaged member, use `patronictl reinit`."
-              runbook_url: "book/k3s/README.md#patronipostgresdown"
+              runbook_url: "book/k3s/components/pg.md#member-down"
           - alert: PatroniReplicaNotStreaming
             expr: "patroni_replica{job=\"pg\"} == 1 and on (job, instance) patroni_postgres_streaming{job=\"pg\"} == 0"
             for: "5m"
@@ -1367,6 +1413,7 @@ data:
             annotations:
               summary: "replica {{ $labels.instance }} is not streaming from the primary"
               description: "It falls behind, and the primary retains only a limited amount of WAL. Check its log: if WAL that it needs has been removed, and it restores none from an archive, reinitialize it with `patronictl reinit`."
+              runbook_url: "book/k3s/components/pg.md#replica-lags"
           - alert: PatroniReplicaLagBytes
             expr: "max by (job, scope) (patroni_xlog_location{job=\"pg\"}) - on (job, scope) group_right () (patroni_xlog_replayed_location{job=\"pg\"} and patroni_replica{job=\"pg\"} == 1) > 67108864"
             for: "5m"
@@ -1375,6 +1422,7 @@ data:
             annotations:
               summary: "replication lag of {{ $labels.instance }} is above 64 MiB"
               description: "Reads from it are stale, and it cannot be promoted. Check its disk, and look for long-running queries."
+              runbook_url: "book/k3s/components/pg.md#replica-lags"
           - alert: PatroniDcsStale
             expr: "time() - patroni_dcs_last_seen{job=\"pg\"} > 60"
             for: "1m"
@@ -1383,7 +1431,7 @@ data:
             annotations:
               summary: "Patroni {{ $labels.instance }} has not reached the platform's election store for a minute"
               description: "The primary usually keeps running while it reaches all members. There is no failover, and a demoted primary returns only with the platform's election store. Check the platform's election store and the network to it."
-              runbook_url: "book/k3s/README.md#patronidcsstale"
+              runbook_url: "book/k3s/components/pg.md#store-unreachable"
           - alert: PatroniFailsafeActive
             expr: "max by (job, scope) (patroni_failsafe_mode_is_active{job=\"pg\"}) == 1"
             for: "1m"
@@ -1392,7 +1440,7 @@ data:
             annotations:
               summary: "PostgreSQL {{ $labels.scope }} runs without the platform's election store"
               description: "Failsafe mode is active: writes stop if any member fails. Recover the platform's election store; restart nothing else."
-              runbook_url: "book/k3s/README.md#patronifailsafeactive"
+              runbook_url: "book/k3s/components/pg.md#store-unreachable"
           - alert: PatroniPaused
             expr: "max by (job, scope) (patroni_is_paused{job=\"pg\"}) == 1"
             for: "30m"
@@ -1401,6 +1449,7 @@ data:
             annotations:
               summary: "automatic failover of PostgreSQL {{ $labels.scope }} is paused"
               description: "It was probably paused for maintenance. `patronictl resume` turns it on again."
+              runbook_url: "book/k3s/components/pg.md#paused"
           - alert: PatroniPendingRestart
             expr: "patroni_pending_restart{job=\"pg\"} == 1"
             for: "30m"
@@ -1409,6 +1458,7 @@ data:
             annotations:
               summary: "{{ $labels.instance }} has settings that need a restart"
               description: "Run `patronictl restart`, replicas first."
+              runbook_url: "book/k3s/components/pg.md#pending-restart"
           - alert: PatroniFailover
             expr: "max by (job, scope, name) (patroni_primary{job=\"pg\"} + patroni_standby_leader{job=\"pg\"}) > 0 and on (job, scope) changes((patroni_postgres_timeline{job=\"pg\"} > 0)[10m:]) > 0"
             for: "1m"
@@ -1417,6 +1467,7 @@ data:
             annotations:
               summary: "PostgreSQL {{ $labels.scope }} has a new primary, {{ $labels.name }}"
               description: "If this was not a planned switchover, find out why the old primary failed."
+              runbook_url: "book/k3s/components/pg.md#primary-fails"
           - alert: PatroniNoSyncStandby
             expr: "sum by (job, scope) (patroni_sync_standby{job=\"pg\"}) < 1 unless sum by (job, scope) (patroni_quorum_standby{job=\"pg\"}) > 0"
             for: "10m"
@@ -1425,6 +1476,7 @@ data:
             annotations:
               summary: "PostgreSQL {{ $labels.scope }} has no synchronous standby"
               description: "In strict mode, commits wait for one. Otherwise they are lost if the primary fails now. Find the replica that is down or lagging."
+              runbook_url: "book/k3s/components/pg.md#replica-lags"
       - name: pg-exporter
         rules:
           - record: "job:pg_stat_activity_count:sum"
@@ -1439,7 +1491,7 @@ data:
             annotations:
               summary: "PostgreSQL {{ $labels.instance }} has corrupt pages"
               description: "Queries that read them fail, and its disk may be failing. Follow \"A member has corrupt pages\" in the runbook."
-              runbook_url: "book/k3s/README.md#postgrescorrupt"
+              runbook_url: "book/k3s/components/pg.md#corrupt"
           - alert: PostgresWraparound
             expr: "max by (job, datname, counter) (pg_wraparound_age{job=\"pg-exporter\"}) > 1200000000"
             for: "10m"
@@ -1448,7 +1500,7 @@ data:
             annotations:
               summary: "database {{ $labels.datname }} is more than halfway to {{ $labels.counter }} ID wraparound"
               description: "Vacuum is blocked or too slow, and writes fail at an age of 2.1 billion. Follow \"Transaction IDs are running out\" in the runbook."
-              runbook_url: "book/k3s/README.md#postgreswraparound"
+              runbook_url: "book/k3s/components/pg.md#wraparound"
           - alert: PostgresLockWait
             expr: "max by (job, instance, datname) (pg_lock_wait_seconds{job=\"pg-exporter\"}) > 30"
             for: "1m"
@@ -1457,6 +1509,7 @@ data:
             annotations:
               summary: "queries in database {{ $labels.datname }} have been waiting for locks for over a minute"
               description: "Requests that need the same table or rows hang, and use up connections. `cargo xtask queries` names the blocking session."
+              runbook_url: "book/k3s/components/pg.md#lock-waits"
           - alert: PostgresExporterDown
             expr: "up{job=\"pg-exporter\"} == 0"
             for: "2m"
@@ -1465,6 +1518,7 @@ data:
             annotations:
               summary: "PostgreSQL {{ $labels.instance }} has no metrics"
               description: "The exporter{{ with $labels.host }} on {{ . }}{{ end }} does not respond. Connection exhaustion or replication lag would go unnoticed. Check its log."
+              runbook_url: "book/k3s/components/pg.md#exporter-down"
           - alert: PostgresDown
             expr: "pg_up{job=\"pg-exporter\"} == 0"
             for: "5m"
@@ -1473,7 +1527,7 @@ data:
             annotations:
               summary: "PostgreSQL {{ $labels.instance }} refuses connections"
               description: "It is down, all of its connections are in use, or it is a replica that is being rebuilt. While the primary is down, all writes fail. Check its log."
-              runbook_url: "book/k3s/README.md#postgresdown"
+              runbook_url: "book/k3s/components/pg.md#no-connections"
           - alert: PostgresReplicationLag
             expr: "(pg_replication_lag_seconds{job=\"pg-exporter\"} > 30) and on (job, instance) (pg_replication_is_replica{job=\"pg-exporter\"} == 1)"
             for: "5m"
@@ -1482,6 +1536,7 @@ data:
             annotations:
               summary: "replica {{ $labels.instance }} is more than 30 s behind"
               description: "Reads from it are stale, and it is a poor failover candidate. Check its disk, and look for long queries on it."
+              runbook_url: "book/k3s/components/pg.md#replica-lags"
           - alert: PostgresConnectionsHigh
             expr: "sum by (job, instance) (pg_stat_activity_count{job=\"pg-exporter\"}) / min by (job, instance) (pg_settings_max_connections{job=\"pg-exporter\"}) > 0.85"
             for: "5m"
@@ -1490,6 +1545,7 @@ data:
             annotations:
               summary: "PostgreSQL {{ $labels.instance }} is close to max_connections"
               description: "At the limit, new connections are refused. Look for idle transactions and pools that are too large before raising `.max_connections(…)`."
+              runbook_url: "book/k3s/components/pg.md#no-connections"
           - alert: PostgresDeadlocks
             expr: "sum by (job, instance, datname) (increase(pg_stat_database_deadlocks{job=\"pg-exporter\"}[10m])) > 5"
             for: "1m"
@@ -1498,6 +1554,7 @@ data:
             annotations:
               summary: "database {{ $labels.datname }} has frequent deadlocks"
               description: "Some transactions were rolled back. The server log shows the statements: they lock the same rows in a different order."
+              runbook_url: "book/k3s/components/pg.md#deadlocks"
           - alert: PostgresLongTransaction
             expr: "max by (job, instance, datname) (pg_stat_activity_max_tx_duration{job=\"pg-exporter\",state=~\"active|idle in transaction.*\"}) > 1800"
             for: "5m"
@@ -1506,6 +1563,7 @@ data:
             annotations:
               summary: "a transaction in database {{ $labels.datname }} has been open for half an hour"
               description: "It blocks vacuum, so tables bloat. `pg_stat_activity` shows its client; `pg_terminate_backend` ends it."
+              runbook_url: "book/k3s/components/pg.md#long-transaction"
           - alert: PostgresSlotRetainsWal
             expr: "max by (job, instance, slot_name) (pg_replication_slots_pg_wal_lsn_diff{job=\"pg-exporter\"}) > on (job, instance) group_left () 0.75 * max by (job, instance) (pg_settings_max_slot_wal_keep_size_bytes{job=\"pg-exporter\"} >= 0 or pg_settings_max_slot_wal_keep_size_bytes{job=\"pg-exporter\"} * 0 + 4294967296)"
             for: "10m"
@@ -1514,7 +1572,7 @@ data:
             annotations:
               summary: "PostgreSQL {{ $labels.instance }} retains much WAL for replication slot {{ $labels.slot_name }}"
               description: "The slot's standby or other consumer is down or too slow. At `max_slot_wal_keep_size`, the slot is invalidated. A standby then needs the WAL archive, and any other consumer a new copy. Start it, or drop the slot if it is no longer needed."
-              runbook_url: "book/k3s/README.md#postgresslotretainswal"
+              runbook_url: "book/k3s/components/pg.md#slot"
           - alert: PostgresDiskFull
             expr: "max by (job, instance) (pg_settings_default_transaction_read_only{job=\"pg-exporter\"}) == 1"
             for: "1m"
@@ -1523,8 +1581,8 @@ data:
             annotations:
               summary: "PostgreSQL {{ $labels.instance }} refuses writes, because its disk is nearly full"
               description: "Patroni switches over if a replica has space. Free space on this member before the others fill up too: follow \"The disk of a member is full\" in the runbook."
-              runbook_url: "book/k3s/README.md#postgresdiskfull"
-          - alert: PostgresDiffers
+              runbook_url: "book/k3s/components/pg.md#disk-full"
+          - alert: PostgresConfigDrift
             expr: "max by (job, instance, what) (described_differences{job=\"pg-exporter\"}) == 1"
             for: "15m"
             labels:
@@ -1532,6 +1590,7 @@ data:
             annotations:
               summary: "PostgreSQL {{ $labels.instance }} has drifted from the description: {{ $labels.what }}"
               description: "Somebody changed it by hand, or the description no longer has it. No role or database is dropped automatically: `cargo xtask status` shows the command that fixes the drift. Or update the description to match."
+              runbook_url: "book/k3s/components/pg.md#drift"
   prometheus-rules.pgbouncer.yml: |
     # Generated by `cargo xtask gen` from the cluster minimal; do not edit.
     groups:
@@ -1549,7 +1608,7 @@ data:
             annotations:
               summary: "PgBouncer {{ $labels.instance }} is down"
               description: "Applications that use it cannot reach the database. Check whether it runs, and read its log."
-              runbook_url: "book/k3s/README.md#pgbouncerdown"
+              runbook_url: "book/k3s/components/pgbouncer.md#instance-fails"
           - alert: PgBouncerClientsWaiting
             expr: "sum by (job, instance, database) (pgbouncer_pools_client_waiting_connections{job=\"pgbouncer\"}) > 10"
             for: "2m"
@@ -1558,6 +1617,7 @@ data:
             annotations:
               summary: "more than ten clients of {{ $labels.database }} wait for a connection at {{ $labels.instance }}"
               description: "Transactions are too slow or too many for the pool. Look for long transactions; a larger pool needs room in max_connections."
+              runbook_url: "book/k3s/components/pgbouncer.md#clients-wait"
           - alert: PgBouncerMaxWait
             expr: "max by (job, instance, database) (pgbouncer_pools_client_maxwait_seconds{job=\"pgbouncer\"}) > 5"
             for: "2m"
@@ -1566,7 +1626,7 @@ data:
             annotations:
               summary: "clients of {{ $labels.database }} wait more than 5 seconds for a connection at {{ $labels.instance }}"
               description: "Either the server refuses connections, as in a stuck failover, or every pooled connection is held by a long transaction."
-              runbook_url: "book/k3s/README.md#pgbouncermaxwait"
+              runbook_url: "book/k3s/components/pgbouncer.md#clients-wait"
           - alert: PgBouncerClientLimit
             expr: "pgbouncer_used_clients{job=\"pgbouncer\"} / pgbouncer_config_max_client_connections{job=\"pgbouncer\"} > 0.9"
             for: "5m"
@@ -1575,6 +1635,7 @@ data:
             annotations:
               summary: "PgBouncer {{ $labels.instance }} is near its client limit"
               description: "Clients beyond the limit are refused. Check which application opens them, and raise max_clients if they are intended."
+              runbook_url: "book/k3s/components/pgbouncer.md#clients-wait"
   prometheus-rules.prometheus.yml: |
     # Generated by `cargo xtask gen` from the cluster minimal; do not edit.
     groups:
@@ -1594,7 +1655,7 @@ data:
             annotations:
               summary: "{{ $labels.instance }} is not connected to any Alertmanager"
               description: "Its alerts are not delivered. Compare `alerting` in its configuration with the Alertmanager members. This alert was sent by another server."
-              runbook_url: "book/k3s/README.md#prometheusnoalertmanager"
+              runbook_url: "book/k3s/components/prometheus.md#no-alerts"
           - alert: PrometheusNotificationsDropped
             expr: "increase(prometheus_notifications_dropped_total{job=\"prometheus\"}[5m]) > 0"
             for: "5m"
@@ -1603,6 +1664,7 @@ data:
             annotations:
               summary: "{{ $labels.instance }} is dropping alert notifications"
               description: "Alertmanager is not responding, or is too slow. Check the Alertmanager members and the network path to them."
+              runbook_url: "book/k3s/components/prometheus.md#notifications-dropped"
           - alert: PrometheusDown
             expr: "up{job=\"prometheus\"} == 0"
             for: "2m"
@@ -1611,7 +1673,7 @@ data:
             annotations:
               summary: "Prometheus {{ $labels.instance }} is down"
               description: "The other servers continue. If none is left, no alerts are sent. Check its log and its disk{{ with $labels.host }} on {{ . }}{{ end }}: a full volume stops it."
-              runbook_url: "book/k3s/README.md#prometheusdown"
+              runbook_url: "book/k3s/components/prometheus.md#server-fails"
           - alert: PrometheusConfigReloadFailed
             expr: "prometheus_config_last_reload_successful{job=\"prometheus\"} == 0"
             for: "5m"
@@ -1620,7 +1682,7 @@ data:
             annotations:
               summary: "{{ $labels.instance }} failed to reload its configuration"
               description: "It rejected the new files, so new targets and alerts are not in effect. Its log names the line. `cargo xtask verify` finds such a mistake before a rollout."
-              runbook_url: "book/k3s/README.md#prometheusconfigreloadfailed"
+              runbook_url: "book/k3s/components/prometheus.md#rejected"
           - alert: PrometheusRuleFailures
             expr: "sum by (job, instance) (increase(prometheus_rule_evaluation_failures_total{job=\"prometheus\"}[5m])) > 0"
             for: "5m"
@@ -1629,7 +1691,7 @@ data:
             annotations:
               summary: "rule evaluations are failing on {{ $labels.instance }}"
               description: "Their alerts cannot fire. The Rules page shows the error; most often two series match where one is expected."
-              runbook_url: "book/k3s/README.md#prometheusrulefailures"
+              runbook_url: "book/k3s/components/prometheus.md#no-alerts"
           - alert: PrometheusCompactionsFailing
             expr: "increase(prometheus_tsdb_compactions_failed_total{job=\"prometheus\"}[3h]) > 0"
             for: "1m"
@@ -1638,6 +1700,7 @@ data:
             annotations:
               summary: "TSDB compactions are failing on {{ $labels.instance }}"
               description: "Series stay in memory until it runs out. Check the free space on its volume, and its log."
+              runbook_url: "book/k3s/components/prometheus.md#compactions"
   prometheus-rules.provider.ready.yml: |
     # Generated by `cargo xtask gen` from the cluster minimal; do not edit.
     groups:
@@ -1651,7 +1714,7 @@ data:
             annotations:
               summary: "no instance of {{ $labels.service }} passes its readiness check"
               description: "Read the log of an instance. If the alerts of a store fire too, start with those."
-              runbook_url: "book/k3s/README.md#serviceunavailable"
+              runbook_url: "book/k3s/components/provider.md#instance-lost"
           - alert: ServiceInstanceNotReady
             expr: "label_replace(max(prometheus_sd_discovered_targets{config=\"provider.ready\"}), \"service\", \"provider\", \"\", \"\") < 3"
             for: "3m"
@@ -1660,6 +1723,7 @@ data:
             annotations:
               summary: "an instance of {{ $labels.service }} is not ready"
               description: "The other instances get its requests. `cargo xtask status` says which one it is, and why."
+              runbook_url: "book/k3s/components/provider.md#instance-lost"
   prometheus-rules.provider.yml: |
     # Generated by `cargo xtask gen` from the cluster minimal; do not edit.
     groups:
@@ -1673,7 +1737,7 @@ data:
             annotations:
               summary: "Service instance {{ $labels.instance }} is down"
               description: "The other instances of provider keep serving. Check the instance's logs. It restarts automatically if its process exits."
-              runbook_url: "book/k3s/README.md#serviceinstancedown"
+              runbook_url: "book/k3s/components/provider.md#instance-lost"
           - alert: ProviderJobAbsent
             expr: "absent(up{job=\"provider\"})"
             for: "5m"
@@ -1682,7 +1746,7 @@ data:
             annotations:
               summary: "Metrics for provider are not being scraped"
               description: "Until this is fixed, no other alert about provider can fire. Compare the running scrape jobs with the generated configuration."
-              runbook_url: "book/k3s/README.md#providerjobabsent"
+              runbook_url: "book/k3s/components/provider.md#not-scraped"
   prometheus-rules.redis.yml: |
     # Generated by `cargo xtask gen` from the cluster minimal; do not edit.
     groups:
@@ -1708,7 +1772,7 @@ data:
             annotations:
               summary: "Redis {{ $labels.instance }} rejects writes"
               description: "It has reached `.max_memory(…)` and can evict nothing, or it cannot write to its disk. `redis-cli info errorstats` counts the first as `OOM`, and the second as `MISCONF`."
-              runbook_url: "book/k3s/README.md#redisrejectswrites"
+              runbook_url: "book/k3s/components/redis.md#refused"
           - alert: RedisExporterDown
             expr: "up{job=\"redis\"} == 0"
             for: "2m"
@@ -1717,6 +1781,7 @@ data:
             annotations:
               summary: "Redis {{ $labels.instance }} is not monitored"
               description: "The exporter{{ with $labels.host }} on {{ . }}{{ end }} is down, so a failure of this member would go unnoticed. Check the exporter's log."
+              runbook_url: "book/k3s/components/redis.md#exporter-down"
           - alert: RedisMemoryHigh
             expr: "redis_memory_used_bytes{job=\"redis\"} / (redis_memory_max_bytes{job=\"redis\"} > 0) > 0.9"
             for: "5m"
@@ -1725,6 +1790,7 @@ data:
             annotations:
               summary: "Redis {{ $labels.instance }} uses more than 90% of its memory"
               description: "At the limit, it rejects writes or evicts keys, depending on its policy. Find the largest keys with `redis-cli --bigkeys`, or raise `.max_memory(…)`."
+              runbook_url: "book/k3s/components/redis.md#refused"
           - alert: RedisRejectedConnections
             expr: "increase(redis_rejected_connections_total{job=\"redis\"}[5m]) > 0"
             for: "1m"
@@ -1733,7 +1799,7 @@ data:
             annotations:
               summary: "Redis {{ $labels.instance }} rejects client connections"
               description: "It has reached `maxclients`. `redis-cli client list` shows the connected clients; look for connection pools without a limit."
-              runbook_url: "book/k3s/README.md#redisrejectedconnections"
+              runbook_url: "book/k3s/components/redis.md#refused"
           - alert: RedisPersistenceFailing
             expr: "redis_rdb_last_bgsave_status{job=\"redis\"} == 0 or redis_aof_last_write_status{job=\"redis\"} == 0"
             for: "5m"
@@ -1742,6 +1808,7 @@ data:
             annotations:
               summary: "Redis {{ $labels.instance }} cannot write its data to disk"
               description: "A restart would lose the unsaved data. Check the free space on its volume, and its log."
+              runbook_url: "book/k3s/components/redis.md#refused"
           - alert: RedisDown
             expr: "redis_up{job=\"redis\"} == 0"
             for: "1m"
@@ -1750,7 +1817,7 @@ data:
             annotations:
               summary: "Redis {{ $labels.instance }} is down"
               description: "If it was a master, a replica has been promoted. Check its log{{ with $labels.host }} on {{ . }}{{ end }}; when it restarts, it replicates the new master, and then fails back automatically."
-              runbook_url: "book/k3s/README.md#redisdown"
+              runbook_url: "book/k3s/components/redis.md#master-fails"
           - alert: RedisClusterDown
             expr: "redis_cluster_state{job=\"redis\"} == 0"
             for: "1m"
@@ -1759,7 +1826,7 @@ data:
             annotations:
               summary: "the Redis Cluster is down, according to {{ $labels.instance }}"
               description: "A shard has no master, or this member sees no majority of masters. `redis-cli --cluster check` shows which slots are not covered; start a node of that shard."
-              runbook_url: "book/k3s/README.md#redisclusterdown"
+              runbook_url: "book/k3s/components/redis.md#shard-lost"
           - alert: RedisClusterSlotsLost
             expr: "redis_cluster_slots_ok{job=\"redis\"} < 16384"
             for: "1m"
@@ -1768,7 +1835,7 @@ data:
             annotations:
               summary: "some Redis Cluster slots have no master, according to {{ $labels.instance }}"
               description: "Commands on their keys fail. `redis-cli --cluster check` shows the shard; start one of its nodes."
-              runbook_url: "book/k3s/README.md#redisclusterslotslost"
+              runbook_url: "book/k3s/components/redis.md#shard-lost"
           - alert: RedisClusterNodesMissing
             expr: "redis_cluster_known_nodes{job=\"redis\"} < 6"
             for: "5m"
@@ -1777,6 +1844,7 @@ data:
             annotations:
               summary: "Redis {{ $labels.instance }} does not know all members of its cluster"
               description: "A member was removed, or has never joined. Rerun the task that forms the cluster to add it."
+              runbook_url: "book/k3s/components/redis.md#volume-lost"
           - alert: RedisReplicaLinkDown
             expr: "min by (job, instance, host) (redis_master_link_up{job=\"redis\"}) == 0"
             for: "2m"
@@ -1785,7 +1853,8 @@ data:
             annotations:
               summary: "Redis replica {{ $labels.instance }} has lost the link to its master"
               description: "Replication lag is growing, and a replica with stale data cannot be promoted. Check the network between the two, and both logs: they also show whether the replication buffer overflows."
-          - alert: RedisMastersTogether
+              runbook_url: "book/k3s/components/redis.md#replica-fails"
+          - alert: RedisMastersColocated
             expr: "count by (job, host) (redis_instance_info{job=\"redis\",host!=\"\",role=\"master\"}) > 1"
             for: "10m"
             labels:
@@ -1793,6 +1862,7 @@ data:
             annotations:
               summary: "host {{ $labels.host }} runs more than one Redis master"
               description: "All keys are served, but a failure of this host would take down several masters at once. Without a majority of masters there is no failover. Start the members that are down; they fail back automatically."
+              runbook_url: "book/k3s/components/redis.md#fail-back-1"
           - alert: RedisMasterWithoutReplica
             expr: "redis_connected_slaves{job=\"redis\"} == 0 and on (job, instance) redis_instance_info{job=\"redis\",role=\"master\"} == 1"
             for: "5m"
@@ -1801,6 +1871,7 @@ data:
             annotations:
               summary: "Redis master {{ $labels.instance }} has no replica"
               description: "If it fails now, there is no failover. Find out which member should replicate it, and why it does not."
+              runbook_url: "book/k3s/components/redis.md#replica-fails"
   prometheus-rules.sync.ready.yml: |
     # Generated by `cargo xtask gen` from the cluster minimal; do not edit.
     groups:
@@ -1814,7 +1885,7 @@ data:
             annotations:
               summary: "no instance of {{ $labels.service }} passes its readiness check"
               description: "Read the log of an instance. If the alerts of a store fire too, start with those."
-              runbook_url: "book/k3s/README.md#serviceunavailable"
+              runbook_url: "book/k3s/components/sync.md#instance-lost"
           - alert: ServiceInstanceNotReady
             expr: "label_replace(max(prometheus_sd_discovered_targets{config=\"sync.ready\"}), \"service\", \"sync\", \"\", \"\") < 1"
             for: "3m"
@@ -1823,6 +1894,7 @@ data:
             annotations:
               summary: "an instance of {{ $labels.service }} is not ready"
               description: "The other instances get its requests. `cargo xtask status` says which one it is, and why."
+              runbook_url: "book/k3s/components/sync.md#instance-lost"
   prometheus-rules.sync.yml: |
     # Generated by `cargo xtask gen` from the cluster minimal; do not edit.
     groups:
@@ -1836,7 +1908,7 @@ data:
             annotations:
               summary: "Service instance {{ $labels.instance }} is down"
               description: "It is the only instance, so sync is unavailable. Check the instance's logs. It restarts automatically if its process exits."
-              runbook_url: "book/k3s/README.md#serviceinstancedown"
+              runbook_url: "book/k3s/components/sync.md#instance-lost"
           - alert: SyncJobAbsent
             expr: "absent(up{job=\"sync\"})"
             for: "5m"
@@ -1845,4 +1917,4 @@ data:
             annotations:
               summary: "Metrics for sync are not being scraped"
               description: "Until this is fixed, no other alert about sync can fire. Compare the running scrape jobs with the generated configuration."
-              runbook_url: "book/k3s/README.md#syncjobabsent"
+              runbook_url: "book/k3s/components/sync.md#not-scraped"

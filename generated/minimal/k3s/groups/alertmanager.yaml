@@ -147,7 +147,7 @@ spec:
         lurus/encryption: "off"
         lurus/client-auth: token
       annotations:
-        lurus/config: "7941440aa5edc49b"
+        lurus/config: "060d08b10fd68c0b"
     spec:
       serviceAccountName: alertmanager
       automountServiceAccountToken: false

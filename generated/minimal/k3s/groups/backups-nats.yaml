@@ -114,6 +114,8 @@ spec:
                     secretKeyRef:
                       name: variables
                       key: BACKUPS_LINK
+                - name: NATS_AUTHORITY
+                  value: /etc/cluster-tls/ca.crt
                 - name: NATS_DESCRIBED
                   value: "USAGE:name,subjects,storage,num_replicas,max_bytes,retention,discard,max_age,duplicate_window EVENTS:name,subjects,storage,num_replicas,max_bytes,retention,discard,max_age,duplicate_window"
                 - name: NATS_PASSWORD
@@ -149,6 +151,9 @@ spec:
                   mountPath: /var/lib/postgresql/data
                 - name: scratch-0
                   mountPath: /tmp
+                - name: cluster-tls
+                  mountPath: /etc/cluster-tls
+                  readOnly: true
           volumes:
             - name: repository
               persistentVolumeClaim:
@@ -157,6 +162,9 @@ spec:
               emptyDir:
                 medium: Memory
                 sizeLimit: "128Mi"
+            - name: cluster-tls
+              secret:
+                secretName: cluster.ca
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy

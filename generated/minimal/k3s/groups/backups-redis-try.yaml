@@ -80,12 +80,12 @@ spec:
                 - "end=$$(($$(date +%s) + 60)); for server; do until nc -w 2 \"$${server%:*}\" \"$${server##*:}\" -e true || [ \"$$(date +%s)\" -ge \"$$end\" ]; do sleep 1; done; done"
                 - sh
               args:
-                - "redis-1.redis.lurus-minimal.svc.cluster.local:7001"
-                - "redis-2.redis.lurus-minimal.svc.cluster.local:7001"
-                - "redis-3.redis.lurus-minimal.svc.cluster.local:7001"
-                - "redis-4.redis.lurus-minimal.svc.cluster.local:7001"
-                - "redis-5.redis.lurus-minimal.svc.cluster.local:7001"
-                - "redis-6.redis.lurus-minimal.svc.cluster.local:7001"
+                - "redis-1.redis.lurus-minimal.svc.cluster.local:7501"
+                - "redis-2.redis.lurus-minimal.svc.cluster.local:7501"
+                - "redis-3.redis.lurus-minimal.svc.cluster.local:7501"
+                - "redis-4.redis.lurus-minimal.svc.cluster.local:7501"
+                - "redis-5.redis.lurus-minimal.svc.cluster.local:7501"
+                - "redis-6.redis.lurus-minimal.svc.cluster.local:7501"
               resources:
                 requests:
                   cpu: "10m"
@@ -127,8 +127,10 @@ spec:
                     secretKeyRef:
                       name: variables
                       key: REDIS_PASSWORD
+                - name: REDIS_AUTHORITY
+                  value: /etc/cluster-tls/ca.crt
                 - name: REDIS_SERVERS
-                  value: "redis-1.redis.lurus-minimal.svc.cluster.local:7001,redis-2.redis.lurus-minimal.svc.cluster.local:7001,redis-3.redis.lurus-minimal.svc.cluster.local:7001,redis-4.redis.lurus-minimal.svc.cluster.local:7001,redis-5.redis.lurus-minimal.svc.cluster.local:7001,redis-6.redis.lurus-minimal.svc.cluster.local:7001"
+                  value: "redis-1.redis.lurus-minimal.svc.cluster.local:7501,redis-2.redis.lurus-minimal.svc.cluster.local:7501,redis-3.redis.lurus-minimal.svc.cluster.local:7501,redis-4.redis.lurus-minimal.svc.cluster.local:7501,redis-5.redis.lurus-minimal.svc.cluster.local:7501,redis-6.redis.lurus-minimal.svc.cluster.local:7501"
               resources:
                 requests:
                   cpu: "10m"
@@ -146,6 +148,9 @@ spec:
                   mountPath: /var/lib/postgresql/data
                 - name: scratch-0
                   mountPath: /tmp
+                - name: cluster-tls
+                  mountPath: /etc/cluster-tls
+                  readOnly: true
           volumes:
             - name: repository
               persistentVolumeClaim:
@@ -154,6 +159,9 @@ spec:
               emptyDir:
                 medium: Memory
                 sizeLimit: "448Mi"
+            - name: cluster-tls
+              secret:
+                secretName: cluster.ca
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -182,4 +190,4 @@ spec:
               app.kubernetes.io/instance: minimal
       ports:
         - protocol: TCP
-          port: client
+          port: tls

@@ -67,7 +67,7 @@ spec:
         app.kubernetes.io/part-of: backups
         app.kubernetes.io/managed-by: lurus
       annotations:
-        lurus/config: "aeed87892ba04383"
+        lurus/config: "1b3b7705147d0c5c"
         lurus/recipe: "e2c7c481df821f0d"
     spec:
       serviceAccountName: backups

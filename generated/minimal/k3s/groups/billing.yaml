@@ -177,24 +177,24 @@ spec:
                   name: variables
                   key: PG_APP_PASSWORD
             - name: NATS_URL
-              value: "nats://app:$(LURUS_SECRET_NATS_APP_PASSWORD)@nats-1.nats.lurus-minimal.svc.cluster.local:4222,nats://app:$(LURUS_SECRET_NATS_APP_PASSWORD)@nats-2.nats.lurus-minimal.svc.cluster.local:4222,nats://app:$(LURUS_SECRET_NATS_APP_PASSWORD)@nats-3.nats.lurus-minimal.svc.cluster.local:4222"
+              value: "tls://app:$(LURUS_SECRET_NATS_APP_PASSWORD)@nats-1.nats.lurus-minimal.svc.cluster.local:4222,tls://app:$(LURUS_SECRET_NATS_APP_PASSWORD)@nats-2.nats.lurus-minimal.svc.cluster.local:4222,tls://app:$(LURUS_SECRET_NATS_APP_PASSWORD)@nats-3.nats.lurus-minimal.svc.cluster.local:4222"
             - name: PG_DSN
-              value: "postgresql://lurus:$(LURUS_SECRET_PG_APP_PASSWORD)@minimal-pg.lurus-minimal.svc.cluster.local:5432/lurus_billing?sslmode=disable"
+              value: "postgresql://lurus:$(LURUS_SECRET_PG_APP_PASSWORD)@minimal-pg.lurus-minimal.svc.cluster.local:5432/lurus_billing?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
             - name: PG_REPLICA_DSN
-              value: "postgresql://lurus:$(LURUS_SECRET_PG_APP_PASSWORD)@pg-replica.lurus-minimal.svc.cluster.local:5432/lurus_billing?sslmode=disable"
+              value: "postgresql://lurus:$(LURUS_SECRET_PG_APP_PASSWORD)@pg-replica.lurus-minimal.svc.cluster.local:5432/lurus_billing?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
             - name: PORT
               value: "18120"
             - name: REDIS_ADDRS
-              value: "redis-1.redis.lurus-minimal.svc.cluster.local:7001,redis-2.redis.lurus-minimal.svc.cluster.local:7001,redis-3.redis.lurus-minimal.svc.cluster.local:7001,redis-4.redis.lurus-minimal.svc.cluster.local:7001,redis-5.redis.lurus-minimal.svc.cluster.local:7001,redis-6.redis.lurus-minimal.svc.cluster.local:7001"
+              value: "redis-1.redis.lurus-minimal.svc.cluster.local:7501,redis-2.redis.lurus-minimal.svc.cluster.local:7501,redis-3.redis.lurus-minimal.svc.cluster.local:7501,redis-4.redis.lurus-minimal.svc.cluster.local:7501,redis-5.redis.lurus-minimal.svc.cluster.local:7501,redis-6.redis.lurus-minimal.svc.cluster.local:7501"
             - name: REDIS_PASSWORD
               valueFrom:
                 secretKeyRef:
                   name: variables
                   key: REDIS_PASSWORD
             - name: REDIS_TLS
-              value: "false"
+              value: "true"
             - name: SSL_CERT_FILE
-              value: ""
+              value: /etc/cluster-tls/ca.crt
           ports:
             - name: http
               containerPort: 18120
@@ -236,6 +236,9 @@ spec:
           volumeMounts:
             - name: scratch-0
               mountPath: /tmp
+            - name: cluster-tls
+              mountPath: /etc/cluster-tls
+              readOnly: true
             - name: config-0
               readOnly: true
               subPath: placeholder.sh
@@ -251,6 +254,9 @@ spec:
           emptyDir:
             medium: Memory
             sizeLimit: "128Mi"
+        - name: cluster-tls
+          secret:
+            secretName: cluster.ca
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -327,4 +333,4 @@ spec:
               app.kubernetes.io/instance: minimal
       ports:
         - protocol: TCP
-          port: client
+          port: tls

@@ -15,7 +15,7 @@ automountServiceAccountToken: false
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: clickhouse-schema-7cf7e8db
+  name: clickhouse-schema-e213e7b0
   namespace: lurus-minimal
   labels:
     app.kubernetes.io/name: clickhouse-schema
@@ -34,7 +34,7 @@ spec:
         app.kubernetes.io/part-of: monitoring
         app.kubernetes.io/managed-by: lurus
       annotations:
-        lurus/config: "e2a8448c21daa7b5"
+        lurus/config: "10b6638503dd37c1"
     spec:
       serviceAccountName: clickhouse-schema
       automountServiceAccountToken: false
@@ -87,6 +87,9 @@ spec:
               mountPath: /var/lib/clickhouse
             - name: scratch-1
               mountPath: /tmp
+            - name: cluster-tls
+              mountPath: /etc/cluster-tls
+              readOnly: true
       volumes:
         - name: config-0
           configMap:
@@ -102,6 +105,9 @@ spec:
           emptyDir:
             medium: Memory
             sizeLimit: "128Mi"
+        - name: cluster-tls
+          secret:
+            secretName: cluster.ca
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -130,4 +136,4 @@ spec:
               app.kubernetes.io/instance: minimal
       ports:
         - protocol: TCP
-          port: native
+          port: native-tls

@@ -30,12 +30,41 @@ spec:
     app.kubernetes.io/name: clickhouse
     app.kubernetes.io/instance: minimal
   ports:
-    - name: http
-      port: 8123
-      targetPort: http
-    - name: native
-      port: 9000
-      targetPort: native
+    - name: https
+      port: 8443
+      targetPort: https
+    - name: native-tls
+      port: 9440
+      targetPort: native-tls
+    - name: metrics
+      port: 9363
+      targetPort: metrics
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: clickhouse-1
+  namespace: lurus-minimal
+  labels:
+    app.kubernetes.io/name: clickhouse
+    app.kubernetes.io/instance: minimal
+    app.kubernetes.io/component: clickhouse
+    app.kubernetes.io/part-of: monitoring
+    app.kubernetes.io/managed-by: lurus
+spec:
+  clusterIP: "10.43.0.55"
+  publishNotReadyAddresses: true
+  selector:
+    app.kubernetes.io/name: clickhouse
+    app.kubernetes.io/instance: minimal
+    statefulset.kubernetes.io/pod-name: clickhouse-1
+  ports:
+    - name: https
+      port: 8443
+      targetPort: https
+    - name: native-tls
+      port: 9440
+      targetPort: native-tls
     - name: metrics
       port: 9363
       targetPort: metrics
@@ -69,8 +98,9 @@ spec:
         app.kubernetes.io/component: clickhouse
         app.kubernetes.io/part-of: monitoring
         app.kubernetes.io/managed-by: lurus
+        lurus/encryption: required
       annotations:
-        lurus/config: "84dc3216868190f8"
+        lurus/config: "dff38478469f88f5"
     spec:
       serviceAccountName: clickhouse
       automountServiceAccountToken: false
@@ -126,10 +156,10 @@ spec:
                   name: variables
                   key: CLICKHOUSE_WRITER_PASSWORD
           ports:
-            - name: http
-              containerPort: 8123
-            - name: native
-              containerPort: 9000
+            - name: https
+              containerPort: 8443
+            - name: native-tls
+              containerPort: 9440
             - name: metrics
               containerPort: 9363
           resources:
@@ -141,21 +171,24 @@ spec:
           startupProbe:
             httpGet:
               path: /ping
-              port: http
+              port: https
+              scheme: HTTPS
             periodSeconds: 5
             timeoutSeconds: 5
             failureThreshold: 183
           livenessProbe:
             httpGet:
               path: /ping
-              port: http
+              port: https
+              scheme: HTTPS
             periodSeconds: 5
             timeoutSeconds: 5
             failureThreshold: 15
           readinessProbe:
             httpGet:
               path: /ping
-              port: http
+              port: https
+              scheme: HTTPS
             periodSeconds: 5
             timeoutSeconds: 5
             failureThreshold: 3
@@ -175,6 +208,9 @@ spec:
               mountPath: /var/lib/clickhouse
             - name: scratch-1
               mountPath: /tmp
+            - name: cluster-tls
+              mountPath: /etc/cluster-tls
+              readOnly: true
       volumes:
         - name: config-0
           configMap:
@@ -194,6 +230,9 @@ spec:
           emptyDir:
             medium: Memory
             sizeLimit: "512Mi"
+        - name: cluster-tls
+          secret:
+            secretName: clickhouse.tls
   volumeClaimTemplates:
     - apiVersion: v1
       kind: PersistentVolumeClaim
@@ -247,4 +286,4 @@ spec:
               app.kubernetes.io/instance: minimal
       ports:
         - protocol: TCP
-          port: native
+          port: native-tls

@@ -84,7 +84,7 @@ spec:
         app.kubernetes.io/part-of: monitoring
         app.kubernetes.io/managed-by: lurus
       annotations:
-        lurus/config: "c2ad951d6de67f81"
+        lurus/config: "c657986316d0cdb5"
     spec:
       serviceAccountName: federation
       automountServiceAccountToken: false

@@ -187,28 +187,28 @@ spec:
                   name: variables
                   key: PG_USER_PROVIDER_PASSWORD
             - name: CLICKHOUSE_DSN
-              value: "clickhouse://writer:$(LURUS_SECRET_CLICKHOUSE_WRITER_PASSWORD)@clickhouse-1.clickhouse.lurus-minimal.svc.cluster.local:9000/logs"
+              value: "clickhouse://writer:$(LURUS_SECRET_CLICKHOUSE_WRITER_PASSWORD)@clickhouse-1.clickhouse.lurus-minimal.svc.cluster.local:9440/logs?secure=true"
             - name: CLICKHOUSE_OWNER_DSN
-              value: "clickhouse://lurus_logs:$(LURUS_SECRET_CLICKHOUSE_OWNER_LURUS_LOGS_PASSWORD)@clickhouse-1.clickhouse.lurus-minimal.svc.cluster.local:9000/lurus_logs"
+              value: "clickhouse://lurus_logs:$(LURUS_SECRET_CLICKHOUSE_OWNER_LURUS_LOGS_PASSWORD)@clickhouse-1.clickhouse.lurus-minimal.svc.cluster.local:9440/lurus_logs?secure=true"
             - name: NATS_URL
-              value: "nats://app:$(LURUS_SECRET_NATS_APP_PASSWORD)@nats-1.nats.lurus-minimal.svc.cluster.local:4222,nats://app:$(LURUS_SECRET_NATS_APP_PASSWORD)@nats-2.nats.lurus-minimal.svc.cluster.local:4222,nats://app:$(LURUS_SECRET_NATS_APP_PASSWORD)@nats-3.nats.lurus-minimal.svc.cluster.local:4222"
+              value: "tls://app:$(LURUS_SECRET_NATS_APP_PASSWORD)@nats-1.nats.lurus-minimal.svc.cluster.local:4222,tls://app:$(LURUS_SECRET_NATS_APP_PASSWORD)@nats-2.nats.lurus-minimal.svc.cluster.local:4222,tls://app:$(LURUS_SECRET_NATS_APP_PASSWORD)@nats-3.nats.lurus-minimal.svc.cluster.local:4222"
             - name: PG_DSN
-              value: "postgresql://provider:$(LURUS_SECRET_PG_USER_PROVIDER_PASSWORD)@minimal-pg.lurus-minimal.svc.cluster.local:5432/lurus_provider?sslmode=disable"
+              value: "postgresql://provider:$(LURUS_SECRET_PG_USER_PROVIDER_PASSWORD)@minimal-pg.lurus-minimal.svc.cluster.local:5432/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
             - name: PG_REPLICA_DSN
-              value: "postgresql://provider:$(LURUS_SECRET_PG_USER_PROVIDER_PASSWORD)@pg-replica.lurus-minimal.svc.cluster.local:5432/lurus_provider?sslmode=disable"
+              value: "postgresql://provider:$(LURUS_SECRET_PG_USER_PROVIDER_PASSWORD)@pg-replica.lurus-minimal.svc.cluster.local:5432/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
             - name: PORT
               value: "18130"
             - name: REDIS_ADDRS
-              value: "redis-1.redis.lurus-minimal.svc.cluster.local:7001,redis-2.redis.lurus-minimal.svc.cluster.local:7001,redis-3.redis.lurus-minimal.svc.cluster.local:7001,redis-4.redis.lurus-minimal.svc.cluster.local:7001,redis-5.redis.lurus-minimal.svc.cluster.local:7001,redis-6.redis.lurus-minimal.svc.cluster.local:7001"
+              value: "redis-1.redis.lurus-minimal.svc.cluster.local:7501,redis-2.redis.lurus-minimal.svc.cluster.local:7501,redis-3.redis.lurus-minimal.svc.cluster.local:7501,redis-4.redis.lurus-minimal.svc.cluster.local:7501,redis-5.redis.lurus-minimal.svc.cluster.local:7501,redis-6.redis.lurus-minimal.svc.cluster.local:7501"
             - name: REDIS_PASSWORD
               valueFrom:
                 secretKeyRef:
                   name: variables
                   key: REDIS_PASSWORD
             - name: REDIS_TLS
-              value: "false"
+              value: "true"
             - name: SSL_CERT_FILE
-              value: ""
+              value: /etc/cluster-tls/ca.crt
           ports:
             - name: http
               containerPort: 18130
@@ -250,6 +250,9 @@ spec:
           volumeMounts:
             - name: scratch-0
               mountPath: /tmp
+            - name: cluster-tls
+              mountPath: /etc/cluster-tls
+              readOnly: true
             - name: config-0
               readOnly: true
               subPath: placeholder.sh
@@ -265,6 +268,9 @@ spec:
           emptyDir:
             medium: Memory
             sizeLimit: "128Mi"
+        - name: cluster-tls
+          secret:
+            secretName: cluster.ca
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -321,7 +327,7 @@ spec:
               app.kubernetes.io/instance: minimal
       ports:
         - protocol: TCP
-          port: native
+          port: native-tls
     - to:
         - podSelector:
             matchLabels:
@@ -345,4 +351,4 @@ spec:
               app.kubernetes.io/instance: minimal
       ports:
         - protocol: TCP
-          port: client
+          port: tls

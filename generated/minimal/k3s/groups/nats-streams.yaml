@@ -15,7 +15,7 @@ automountServiceAccountToken: false
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: nats-streams-2f74df34
+  name: nats-streams-20c1388c
   namespace: lurus-minimal
   labels:
     app.kubernetes.io/name: nats-streams
@@ -34,7 +34,7 @@ spec:
         app.kubernetes.io/part-of: nats-cluster
         app.kubernetes.io/managed-by: lurus
       annotations:
-        lurus/config: "5f4194d546738fb5"
+        lurus/config: "900ad2b546f8a6c6"
     spec:
       serviceAccountName: nats-streams
       automountServiceAccountToken: false
@@ -89,6 +89,9 @@ spec:
               readOnly: true
             - name: scratch-0
               mountPath: /tmp
+            - name: cluster-tls
+              mountPath: /etc/cluster-tls
+              readOnly: true
       volumes:
         - name: config-0
           configMap:
@@ -104,6 +107,9 @@ spec:
           emptyDir:
             medium: Memory
             sizeLimit: "32Mi"
+        - name: cluster-tls
+          secret:
+            secretName: cluster.ca
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy

@@ -69,8 +69,9 @@ spec:
         app.kubernetes.io/component: nats
         app.kubernetes.io/part-of: nats-cluster
         app.kubernetes.io/managed-by: lurus
+        lurus/encryption: required
       annotations:
-        lurus/config: "9a8b2dff4e4749d6"
+        lurus/config: "6948fda0f7ab2ded"
     spec:
       serviceAccountName: nats
       automountServiceAccountToken: false
@@ -231,10 +232,17 @@ spec:
               mountPath: /etc/nats/start.sh
               readOnly: true
               subPathExpr: "$(LURUS_NAME)/start.sh"
+            - name: config-0
+              mountPath: /etc/nats/tls.sh
+              readOnly: true
+              subPathExpr: "$(LURUS_NAME)/tls.sh"
             - name: data
               mountPath: /var/tmp
             - name: scratch-0
               mountPath: /tmp
+            - name: cluster-tls
+              mountPath: /etc/cluster-tls
+              readOnly: true
       volumes:
         - name: config-0
           configMap:
@@ -256,6 +264,8 @@ spec:
                 path: nats-1/settings.sh
               - key: nats-1.nats.start.sh
                 path: nats-1/start.sh
+              - key: nats-1.nats.tls.sh
+                path: nats-1/tls.sh
               - key: nats.answers.sh
                 path: nats-2/answers.sh
               - key: nats-2.nats.ask.sh
@@ -272,6 +282,8 @@ spec:
                 path: nats-2/settings.sh
               - key: nats-2.nats.start.sh
                 path: nats-2/start.sh
+              - key: nats-2.nats.tls.sh
+                path: nats-2/tls.sh
               - key: nats.answers.sh
                 path: nats-3/answers.sh
               - key: nats-3.nats.ask.sh
@@ -288,10 +300,15 @@ spec:
                 path: nats-3/settings.sh
               - key: nats-3.nats.start.sh
                 path: nats-3/start.sh
+              - key: nats-3.nats.tls.sh
+                path: nats-3/tls.sh
         - name: scratch-0
           emptyDir:
             medium: Memory
             sizeLimit: "384Mi"
+        - name: cluster-tls
+          secret:
+            secretName: nats.tls
   volumeClaimTemplates:
     - apiVersion: v1
       kind: PersistentVolumeClaim

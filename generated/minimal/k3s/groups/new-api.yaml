@@ -194,7 +194,7 @@ spec:
             - name: SHUTDOWN_TIMEOUT_SECONDS
               value: "300"
             - name: SQL_DSN
-              value: "postgresql://provider:$(LURUS_SECRET_PG_USER_PROVIDER_PASSWORD)@pgbouncer-any.lurus-minimal.svc.cluster.local:6432/lurus_provider?sslmode=disable"
+              value: "postgresql://provider:$(LURUS_SECRET_PG_USER_PROVIDER_PASSWORD)@pgbouncer-any.lurus-minimal.svc.cluster.local:6432/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
             - name: SQL_MAX_IDLE_CONNS
               value: "10"
             - name: SQL_MAX_OPEN_CONNS
@@ -244,11 +244,17 @@ spec:
           volumeMounts:
             - name: scratch-0
               mountPath: /tmp
+            - name: cluster-tls
+              mountPath: /etc/cluster-tls
+              readOnly: true
       volumes:
         - name: scratch-0
           emptyDir:
             medium: Memory
             sizeLimit: "256Mi"
+        - name: cluster-tls
+          secret:
+            secretName: cluster.ca
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -366,7 +372,7 @@ spec:
             - name: SHUTDOWN_TIMEOUT_SECONDS
               value: "300"
             - name: SQL_DSN
-              value: "postgresql://provider:$(LURUS_SECRET_PG_USER_PROVIDER_PASSWORD)@pgbouncer-any.lurus-minimal.svc.cluster.local:6432/lurus_provider?sslmode=disable"
+              value: "postgresql://provider:$(LURUS_SECRET_PG_USER_PROVIDER_PASSWORD)@pgbouncer-any.lurus-minimal.svc.cluster.local:6432/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
             - name: SQL_MAX_IDLE_CONNS
               value: "10"
             - name: SQL_MAX_OPEN_CONNS
@@ -416,11 +422,17 @@ spec:
           volumeMounts:
             - name: scratch-0
               mountPath: /tmp
+            - name: cluster-tls
+              mountPath: /etc/cluster-tls
+              readOnly: true
       volumes:
         - name: scratch-0
           emptyDir:
             medium: Memory
             sizeLimit: "256Mi"
+        - name: cluster-tls
+          secret:
+            secretName: cluster.ca
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

@@ -96,6 +96,7 @@ spec:
             - "--collector.filesystem.fs-types-exclude=^(autofs|binfmt_misc|bpf|cgroup2?|configfs|debugfs|devpts|devtmpfs|efivarfs|fusectl|hugetlbfs|iso9660|mqueue|nsfs|overlay|proc|pstore|rpc_pipefs|securityfs|selinuxfs|squashfs|sysfs|tmpfs|tracefs)$$"
             - "--web.listen-address=0.0.0.0:9100"
             - "--path.udev.data=/host/run/udev/data"
+            - "--collector.textfile.directory=/etc/cluster-tls"
           ports:
             - name: metrics
               containerPort: 9100
@@ -133,11 +134,17 @@ spec:
               drop:
                 - ALL
           volumeMounts:
+            - name: cluster-tls
+              mountPath: /etc/cluster-tls
+              readOnly: true
             - name: host-0
               mountPath: /host
               readOnly: true
               mountPropagation: HostToContainer
       volumes:
+        - name: cluster-tls
+          secret:
+            secretName: node-exporter.tls
         - name: host-0
           hostPath:
             path: /

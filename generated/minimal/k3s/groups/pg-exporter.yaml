@@ -122,7 +122,7 @@ spec:
                 fieldRef:
                   fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"
             - name: DATA_SOURCE_NAME
-              value: "postgresql://monitor@pg-$(LURUS_INDEX).pg.lurus-minimal.svc.cluster.local:5432/postgres?sslmode=disable"
+              value: "postgresql://monitor@pg-$(LURUS_INDEX).pg.lurus-minimal.svc.cluster.local:5432/postgres?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
             - name: PGPASSWORD
               valueFrom:
                 secretKeyRef:
@@ -160,6 +160,9 @@ spec:
             - name: config-0
               mountPath: /etc/postgres-exporter
               readOnly: true
+            - name: cluster-tls
+              mountPath: /etc/cluster-tls
+              readOnly: true
       volumes:
         - name: config-0
           configMap:
@@ -167,6 +170,9 @@ spec:
             items:
               - key: postgres-exporter.queries.yml
                 path: queries.yml
+        - name: cluster-tls
+          secret:
+            secretName: cluster.ca
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

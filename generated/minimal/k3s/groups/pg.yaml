@@ -150,9 +150,10 @@ spec:
         app.kubernetes.io/component: pg
         app.kubernetes.io/part-of: pg-ha
         app.kubernetes.io/managed-by: lurus
+        lurus/encryption: required
         lurus/scope: minimal-pg
       annotations:
-        lurus/config: "fccc3d7a5ea1f231"
+        lurus/config: "780e8b4cf8853251"
         lurus/recipe: "c593c6e932e185c2"
     spec:
       serviceAccountName: pg
@@ -198,6 +199,8 @@ spec:
             - sh
             - /etc/pgbackrest/start.sh
             - sh
+            - /etc/patroni/tls.sh
+            - sh
             - /etc/patroni/shared-settings.sh
             - "3"
             - sh
@@ -209,6 +212,8 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.name
+            - name: CURL_CA_BUNDLE
+              value: /etc/cluster-tls/ca.crt
             - name: LINK_ADDRESS
               value: "$(LURUS_NAME).pg.lurus-minimal.svc.cluster.local"
             - name: LINK_SECRET
@@ -275,6 +280,7 @@ spec:
             httpGet:
               path: /liveness
               port: rest
+              scheme: HTTPS
             periodSeconds: 5
             timeoutSeconds: 5
             failureThreshold: 183
@@ -282,6 +288,7 @@ spec:
             httpGet:
               path: /liveness
               port: rest
+              scheme: HTTPS
             periodSeconds: 5
             timeoutSeconds: 5
             failureThreshold: 15
@@ -289,6 +296,7 @@ spec:
             httpGet:
               path: /readiness
               port: rest
+              scheme: HTTPS
             periodSeconds: 5
             timeoutSeconds: 5
             failureThreshold: 3
@@ -392,6 +400,10 @@ spec:
               readOnly: true
               subPathExpr: "$(LURUS_NAME)/temporary-login.sh"
             - name: config-0
+              mountPath: /etc/patroni/tls.sh
+              readOnly: true
+              subPathExpr: "$(LURUS_NAME)/tls.sh"
+            - name: config-0
               mountPath: /etc/patroni/watchdog.sh
               readOnly: true
               subPathExpr: "$(LURUS_NAME)/watchdog.sh"
@@ -406,6 +418,9 @@ spec:
               mountPath: /var/run/postgresql
             - name: shared-memory
               mountPath: /dev/shm
+            - name: cluster-tls
+              mountPath: /etc/cluster-tls
+              readOnly: true
       volumes:
         - name: config-0
           configMap:
@@ -457,6 +472,8 @@ spec:
                 path: pg-1/tell.sh
               - key: patroni.temporary-login.sh
                 path: pg-1/temporary-login.sh
+              - key: patroni.tls.sh
+                path: pg-1/tls.sh
               - key: patroni.watchdog.sh
                 path: pg-1/watchdog.sh
               - key: patroni.cluster.sql
@@ -505,6 +522,8 @@ spec:
                 path: pg-2/tell.sh
               - key: patroni.temporary-login.sh
                 path: pg-2/temporary-login.sh
+              - key: patroni.tls.sh
+                path: pg-2/tls.sh
               - key: patroni.watchdog.sh
                 path: pg-2/watchdog.sh
               - key: patroni.cluster.sql
@@ -553,6 +572,8 @@ spec:
                 path: pg-3/tell.sh
               - key: patroni.temporary-login.sh
                 path: pg-3/temporary-login.sh
+              - key: patroni.tls.sh
+                path: pg-3/tls.sh
               - key: patroni.watchdog.sh
                 path: pg-3/watchdog.sh
         - name: config-1
@@ -629,6 +650,9 @@ spec:
           emptyDir:
             medium: Memory
             sizeLimit: "1Gi"
+        - name: cluster-tls
+          secret:
+            secretName: pg.tls
   volumeClaimTemplates:
     - apiVersion: v1
       kind: PersistentVolumeClaim

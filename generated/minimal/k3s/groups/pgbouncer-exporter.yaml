@@ -112,7 +112,7 @@ spec:
           image: "prometheuscommunity/pgbouncer-exporter:v0.10.2"
           imagePullPolicy: IfNotPresent
           args:
-            - "--pgBouncer.connectionString=postgres://stats@pgbouncer-$(LURUS_INDEX).pgbouncer.lurus-minimal.svc.cluster.local:6432/pgbouncer?sslmode=disable"
+            - "--pgBouncer.connectionString=postgres://stats@pgbouncer-$(LURUS_INDEX).pgbouncer.lurus-minimal.svc.cluster.local:6432/pgbouncer?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
             - "--web.listen-address=0.0.0.0:9127"
           env:
             - name: LURUS_INDEX
@@ -145,6 +145,14 @@ spec:
             capabilities:
               drop:
                 - ALL
+          volumeMounts:
+            - name: cluster-tls
+              mountPath: /etc/cluster-tls
+              readOnly: true
+      volumes:
+        - name: cluster-tls
+          secret:
+            secretName: cluster.ca
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

@@ -83,8 +83,9 @@ spec:
         app.kubernetes.io/component: pgbouncer
         app.kubernetes.io/part-of: pg-ha
         app.kubernetes.io/managed-by: lurus
+        lurus/encryption: required
       annotations:
-        lurus/config: "54a3990135575330"
+        lurus/config: "32a93ca64198a18b"
     spec:
       serviceAccountName: pgbouncer
       automountServiceAccountToken: false
@@ -190,6 +191,9 @@ spec:
               readOnly: true
             - name: scratch-0
               mountPath: /tmp
+            - name: cluster-tls
+              mountPath: /etc/cluster-tls
+              readOnly: true
       volumes:
         - name: config-0
           configMap:
@@ -203,6 +207,9 @@ spec:
           emptyDir:
             medium: Memory
             sizeLimit: "64Mi"
+        - name: cluster-tls
+          secret:
+            secretName: pgbouncer.tls
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

@@ -64,7 +64,7 @@ spec:
         app.kubernetes.io/part-of: monitoring
         app.kubernetes.io/managed-by: lurus
       annotations:
-        lurus/config: "58281235bbda604c"
+        lurus/config: "a2a2dc2169d13870"
     spec:
       serviceAccountName: prometheus
       automountServiceAccountToken: false
@@ -175,6 +175,9 @@ spec:
               mountPath: /prometheus
             - name: scratch-0
               mountPath: /tmp
+            - name: cluster-tls
+              mountPath: /etc/cluster-tls
+              readOnly: true
       volumes:
         - name: config-0
           configMap:
@@ -238,6 +241,9 @@ spec:
           emptyDir:
             medium: Memory
             sizeLimit: "512Mi"
+        - name: cluster-tls
+          secret:
+            secretName: cluster.ca
   volumeClaimTemplates:
     - apiVersion: v1
       kind: PersistentVolumeClaim

@@ -115,6 +115,7 @@ spec:
             - "--web.listen-address=0.0.0.0:9121"
             - "--redis.user=metrics"
             - "--config-command=-"
+            - "--tls-ca-cert-file=/etc/cluster-tls/ca.crt"
           env:
             - name: REDIS_PASSWORD
               value: none
@@ -139,6 +140,14 @@ spec:
             capabilities:
               drop:
                 - ALL
+          volumeMounts:
+            - name: cluster-tls
+              mountPath: /etc/cluster-tls
+              readOnly: true
+      volumes:
+        - name: cluster-tls
+          secret:
+            secretName: cluster.ca
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -195,4 +204,4 @@ spec:
               app.kubernetes.io/instance: minimal
       ports:
         - protocol: TCP
-          port: client
+          port: tls

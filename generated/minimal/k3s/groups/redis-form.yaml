@@ -15,7 +15,7 @@ automountServiceAccountToken: false
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: redis-form-99c1c2f1
+  name: redis-form-203eabd1
   namespace: lurus-minimal
   labels:
     app.kubernetes.io/name: redis-form
@@ -34,7 +34,7 @@ spec:
         app.kubernetes.io/part-of: redis-cluster
         app.kubernetes.io/managed-by: lurus
       annotations:
-        lurus/config: "9b6ecda961a8e07c"
+        lurus/config: "e02e22d7df4b6edf"
     spec:
       serviceAccountName: redis-form
       automountServiceAccountToken: false
@@ -85,6 +85,9 @@ spec:
               readOnly: true
             - name: scratch-0
               mountPath: /data
+            - name: cluster-tls
+              mountPath: /etc/cluster-tls
+              readOnly: true
       volumes:
         - name: config-0
           configMap:
@@ -96,6 +99,9 @@ spec:
           emptyDir:
             medium: Memory
             sizeLimit: "32Mi"
+        - name: cluster-tls
+          secret:
+            secretName: cluster.ca
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -124,4 +130,4 @@ spec:
               app.kubernetes.io/instance: minimal
       ports:
         - protocol: TCP
-          port: client
+          port: tls

@@ -30,12 +30,12 @@ spec:
     app.kubernetes.io/name: redis
     app.kubernetes.io/instance: minimal
   ports:
-    - name: client
-      port: 7001
-      targetPort: client
     - name: bus
       port: 17001
       targetPort: bus
+    - name: tls
+      port: 7501
+      targetPort: tls
 ---
 apiVersion: v1
 kind: Service
@@ -56,12 +56,12 @@ spec:
     app.kubernetes.io/instance: minimal
     statefulset.kubernetes.io/pod-name: redis-1
   ports:
-    - name: client
-      port: 7001
-      targetPort: client
     - name: bus
       port: 17001
       targetPort: bus
+    - name: tls
+      port: 7501
+      targetPort: tls
 ---
 apiVersion: v1
 kind: Service
@@ -82,12 +82,12 @@ spec:
     app.kubernetes.io/instance: minimal
     statefulset.kubernetes.io/pod-name: redis-2
   ports:
-    - name: client
-      port: 7001
-      targetPort: client
     - name: bus
       port: 17001
       targetPort: bus
+    - name: tls
+      port: 7501
+      targetPort: tls
 ---
 apiVersion: v1
 kind: Service
@@ -108,12 +108,12 @@ spec:
     app.kubernetes.io/instance: minimal
     statefulset.kubernetes.io/pod-name: redis-3
   ports:
-    - name: client
-      port: 7001
-      targetPort: client
     - name: bus
       port: 17001
       targetPort: bus
+    - name: tls
+      port: 7501
+      targetPort: tls
 ---
 apiVersion: v1
 kind: Service
@@ -134,12 +134,12 @@ spec:
     app.kubernetes.io/instance: minimal
     statefulset.kubernetes.io/pod-name: redis-4
   ports:
-    - name: client
-      port: 7001
-      targetPort: client
     - name: bus
       port: 17001
       targetPort: bus
+    - name: tls
+      port: 7501
+      targetPort: tls
 ---
 apiVersion: v1
 kind: Service
@@ -160,12 +160,12 @@ spec:
     app.kubernetes.io/instance: minimal
     statefulset.kubernetes.io/pod-name: redis-5
   ports:
-    - name: client
-      port: 7001
-      targetPort: client
     - name: bus
       port: 17001
       targetPort: bus
+    - name: tls
+      port: 7501
+      targetPort: tls
 ---
 apiVersion: v1
 kind: Service
@@ -186,12 +186,12 @@ spec:
     app.kubernetes.io/instance: minimal
     statefulset.kubernetes.io/pod-name: redis-6
   ports:
-    - name: client
-      port: 7001
-      targetPort: client
     - name: bus
       port: 17001
       targetPort: bus
+    - name: tls
+      port: 7501
+      targetPort: tls
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -222,8 +222,9 @@ spec:
         app.kubernetes.io/component: redis
         app.kubernetes.io/part-of: redis-cluster
         app.kubernetes.io/managed-by: lurus
+        lurus/encryption: required
       annotations:
-        lurus/config: "4cb4be9c89e0999d"
+        lurus/config: "0c64c50456d2fd4b"
     spec:
       serviceAccountName: redis
       automountServiceAccountToken: false
@@ -275,16 +276,16 @@ spec:
                   name: variables
                   key: REDIS_PASSWORD
           ports:
-            - name: client
-              containerPort: 7001
             - name: bus
               containerPort: 17001
+            - name: tls
+              containerPort: 7501
           resources:
             requests:
               cpu: "100m"
-              memory: "1216Mi"
+              memory: "1280Mi"
             limits:
-              memory: "1216Mi"
+              memory: "1280Mi"
           startupProbe:
             exec:
               command:
@@ -293,8 +294,11 @@ spec:
                 - "end=$$(($$(date +%s) + 30))\nwhile [ \"$$(date +%s)\" -lt \"$$end\" ]; do\nstate=$$(\"$$@\" info)\ncase $$state in *loading:1*) ;; *role:master* | *master_link_status:up*) exit 0 ;; esac\nsleep 1\ndone\ncase $$state in *loading:1* | *master_sync_in_progress:1*) exit 1 ;; *role:slave*) exit 0 ;; *) exit 1 ;; esac"
                 - sh
                 - redis-cli
+                - "--tls"
+                - "--cacert"
+                - /etc/cluster-tls/ca.crt
                 - "-p"
-                - "7001"
+                - "7501"
             periodSeconds: 5
             timeoutSeconds: 60
             failureThreshold: 180
@@ -302,9 +306,12 @@ spec:
             exec:
               command:
                 - redis-cli
+                - "--tls"
+                - "--cacert"
+                - /etc/cluster-tls/ca.crt
                 - "-e"
                 - "-p"
-                - "7001"
+                - "7501"
                 - ping
             periodSeconds: 5
             timeoutSeconds: 3
@@ -338,6 +345,9 @@ spec:
               subPathExpr: "$(LURUS_NAME)/start.sh"
             - name: data
               mountPath: /data
+            - name: cluster-tls
+              mountPath: /etc/cluster-tls
+              readOnly: true
       volumes:
         - name: config-0
           configMap:
@@ -403,6 +413,9 @@ spec:
                 path: redis-6/settle.sh
               - key: redis.start.sh
                 path: redis-6/start.sh
+        - name: cluster-tls
+          secret:
+            secretName: redis.tls
   volumeClaimTemplates:
     - apiVersion: v1
       kind: PersistentVolumeClaim
@@ -463,9 +476,9 @@ spec:
               app.kubernetes.io/instance: minimal
       ports:
         - protocol: TCP
-          port: client
-        - protocol: TCP
           port: bus
+        - protocol: TCP
+          port: tls
     - from:
         - podSelector:
             matchLabels:
@@ -505,7 +518,7 @@ spec:
               app.kubernetes.io/instance: minimal
       ports:
         - protocol: TCP
-          port: client
+          port: tls
   egress:
     - to:
         - podSelector:
@@ -514,6 +527,6 @@ spec:
               app.kubernetes.io/instance: minimal
       ports:
         - protocol: TCP
-          port: client
-        - protocol: TCP
           port: bus
+        - protocol: TCP
+          port: tls

@@ -9,15 +9,21 @@ services:
       - sh
       - /app/placeholder.sh
     environment:
-      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.41:4223"
-      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.41:5000/lurus_billing?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.41:5001/lurus_billing?sslmode=disable"
+      NATS_URL: "tls://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@app-1-data:4223"
+      PG_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@app-1-data:5000/lurus_billing?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
+      PG_REPLICA_DSN: "postgresql://lurus:${PG_APP_PASSWORD:?run cargo xtask secrets recommended}@app-1-data:5001/lurus_billing?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       PORT: "18120"
-      REDIS_ADDRS: "10.0.1.31:7001,10.0.1.32:7002,10.0.1.33:7003,10.0.1.36:7004,10.0.1.34:7005,10.0.1.35:7006"
+      REDIS_ADDRS: "redis-1-data:7501,redis-2-data:7502,redis-3-data:7503,redis-6-data:7504,redis-4-data:7505,redis-5-data:7506"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets recommended}"
-      REDIS_TLS: "false"
-      SSL_CERT_FILE: ""
+      REDIS_TLS: "true"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
+      - type: bind
+        source: "./provided/tls.d/billing-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
       - type: bind
         source: "./config/billing-1/app/placeholder.sh"
         target: /app/placeholder.sh
@@ -25,6 +31,16 @@ services:
         bind:
           create_host_path: false
     network_mode: host
+    hostname: app-1
+    extra_hosts:
+      - "app-1-data:10.0.1.41"
+      - "app-1:10.0.0.11"
+      - "redis-1-data:10.0.1.31"
+      - "redis-2-data:10.0.1.32"
+      - "redis-3-data:10.0.1.33"
+      - "redis-4-data:10.0.1.34"
+      - "redis-5-data:10.0.1.35"
+      - "redis-6-data:10.0.1.36"
     healthcheck:
       test:
         - CMD
@@ -53,10 +69,9 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-recommended.billing-1
     labels:
       lurus.component: billing
       lurus.host: app-1
@@ -100,10 +115,9 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-recommended.caddy-1
     labels:
       lurus.component: caddy
       lurus.host: app-1
@@ -120,17 +134,24 @@ services:
       CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run cargo xtask secrets recommended}"
       CONSUL_HTTP_ADDR: "127.0.0.1:8500"
       GOMEMLIMIT: "181193931B"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
       - "./config/consul-agents-app-1/agent:/etc/consul/agent:ro"
       - "./config/consul-agents-app-1/on-app-1:/etc/consul/on-app-1:ro"
       - "consul-agents-app-1-data:/consul/data"
+      - type: bind
+        source: "./provided/tls.d/consul-agents-app-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
         - CMD
         - sh
         - "-c"
-        - "wget -q -T 3 -O - http://10.0.1.41:8500/v1/status/leader | grep -q :"
+        - "wget -q -T 3 -O - http://127.0.0.1:8500/v1/status/leader | grep -q :"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -148,14 +169,14 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-recommended.consul-agents-app-1
     labels:
       lurus.component: consul
       lurus.host: app-1
-      lurus.config: "bad38b84f164c110"
+      lurus.encryption: required
+      lurus.config: "f63afd9922975881"
   gateway-1:
     image: "busybox:1.37.0"
     user: "10001:10001"
@@ -163,15 +184,21 @@ services:
       - sh
       - /app/placeholder.sh
     environment:
-      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.41:4223"
-      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.41:5000/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.41:5001/lurus_provider?sslmode=disable"
+      NATS_URL: "tls://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@app-1-data:4223"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets recommended}@app-1-data:5000/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets recommended}@app-1-data:5001/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       PORT: "18100"
-      REDIS_ADDRS: "10.0.1.31:7001,10.0.1.32:7002,10.0.1.33:7003,10.0.1.36:7004,10.0.1.34:7005,10.0.1.35:7006"
+      REDIS_ADDRS: "redis-1-data:7501,redis-2-data:7502,redis-3-data:7503,redis-6-data:7504,redis-4-data:7505,redis-5-data:7506"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets recommended}"
-      REDIS_TLS: "false"
-      SSL_CERT_FILE: ""
+      REDIS_TLS: "true"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
+      - type: bind
+        source: "./provided/tls.d/gateway-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
       - type: bind
         source: "./config/gateway-1/app-f53b52ad/placeholder.sh"
         target: /app/placeholder.sh
@@ -185,6 +212,16 @@ services:
         bind:
           create_host_path: false
     network_mode: host
+    hostname: app-1
+    extra_hosts:
+      - "app-1-data:10.0.1.41"
+      - "app-1:10.0.0.11"
+      - "redis-1-data:10.0.1.31"
+      - "redis-2-data:10.0.1.32"
+      - "redis-3-data:10.0.1.33"
+      - "redis-4-data:10.0.1.34"
+      - "redis-5-data:10.0.1.35"
+      - "redis-6-data:10.0.1.36"
     healthcheck:
       test:
         - CMD
@@ -217,10 +254,9 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-recommended.gateway-1
     labels:
       lurus.component: gateway
       lurus.host: app-1
@@ -232,15 +268,21 @@ services:
       - sh
       - /app/placeholder.sh
     environment:
-      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.41:4223"
-      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.41:5000/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.41:5001/lurus_provider?sslmode=disable"
+      NATS_URL: "tls://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@app-1-data:4223"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets recommended}@app-1-data:5000/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets recommended}@app-1-data:5001/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       PORT: "18101"
-      REDIS_ADDRS: "10.0.1.31:7001,10.0.1.32:7002,10.0.1.33:7003,10.0.1.36:7004,10.0.1.34:7005,10.0.1.35:7006"
+      REDIS_ADDRS: "redis-1-data:7501,redis-2-data:7502,redis-3-data:7503,redis-6-data:7504,redis-4-data:7505,redis-5-data:7506"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets recommended}"
-      REDIS_TLS: "false"
-      SSL_CERT_FILE: ""
+      REDIS_TLS: "true"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
+      - type: bind
+        source: "./provided/tls.d/gateway-2"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
       - type: bind
         source: "./config/gateway-2/app-f53b52ad/placeholder.sh"
         target: /app/placeholder.sh
@@ -254,6 +296,16 @@ services:
         bind:
           create_host_path: false
     network_mode: host
+    hostname: app-1
+    extra_hosts:
+      - "app-1-data:10.0.1.41"
+      - "app-1:10.0.0.11"
+      - "redis-1-data:10.0.1.31"
+      - "redis-2-data:10.0.1.32"
+      - "redis-3-data:10.0.1.33"
+      - "redis-4-data:10.0.1.34"
+      - "redis-5-data:10.0.1.35"
+      - "redis-6-data:10.0.1.36"
     healthcheck:
       test:
         - CMD
@@ -286,10 +338,9 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-recommended.gateway-2
     labels:
       lurus.component: gateway
       lurus.host: app-1
@@ -307,6 +358,12 @@ services:
       SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run cargo xtask secrets recommended}"
     volumes:
       - "./config/haproxy-1/haproxy:/etc/haproxy:ro"
+      - type: bind
+        source: "./provided/tls.d/haproxy-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
@@ -336,10 +393,9 @@ services:
     ulimits:
       nofile: 4512
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-recommended.haproxy-1
     labels:
       lurus.component: haproxy
       lurus.host: app-1
@@ -350,17 +406,23 @@ services:
       - sh
       - /app/placeholder.sh
     environment:
-      CLICKHOUSE_DSN: "clickhouse://writer:${CLICKHOUSE_WRITER_PASSWORD:?run cargo xtask secrets recommended}@10.0.2.52:9000/logs"
-      CLICKHOUSE_OWNER_DSN: "clickhouse://lurus_logs:${CLICKHOUSE_OWNER_LURUS_LOGS_PASSWORD:?run cargo xtask secrets recommended}@10.0.2.52:9000/lurus_logs"
-      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.41:4223"
-      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.41:5000/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.41:5001/lurus_provider?sslmode=disable"
+      CLICKHOUSE_DSN: "clickhouse://writer:${CLICKHOUSE_WRITER_PASSWORD:?run cargo xtask secrets recommended}@mon-2-monitoring:9440/logs?secure=true"
+      CLICKHOUSE_OWNER_DSN: "clickhouse://lurus_logs:${CLICKHOUSE_OWNER_LURUS_LOGS_PASSWORD:?run cargo xtask secrets recommended}@mon-2-monitoring:9440/lurus_logs?secure=true"
+      NATS_URL: "tls://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@app-1-data:4223"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets recommended}@app-1-data:5000/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets recommended}@app-1-data:5001/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       PORT: "18130"
-      REDIS_ADDRS: "10.0.1.31:7001,10.0.1.32:7002,10.0.1.33:7003,10.0.1.36:7004,10.0.1.34:7005,10.0.1.35:7006"
+      REDIS_ADDRS: "redis-1-data:7501,redis-2-data:7502,redis-3-data:7503,redis-6-data:7504,redis-4-data:7505,redis-5-data:7506"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets recommended}"
-      REDIS_TLS: "false"
-      SSL_CERT_FILE: ""
+      REDIS_TLS: "true"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
+      - type: bind
+        source: "./provided/tls.d/log-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
       - type: bind
         source: "./config/log-1/app/placeholder.sh"
         target: /app/placeholder.sh
@@ -368,6 +430,17 @@ services:
         bind:
           create_host_path: false
     network_mode: host
+    hostname: app-1
+    extra_hosts:
+      - "app-1-data:10.0.1.41"
+      - "app-1:10.0.0.11"
+      - "mon-2-monitoring:10.0.2.52"
+      - "redis-1-data:10.0.1.31"
+      - "redis-2-data:10.0.1.32"
+      - "redis-3-data:10.0.1.33"
+      - "redis-4-data:10.0.1.34"
+      - "redis-5-data:10.0.1.35"
+      - "redis-6-data:10.0.1.36"
     healthcheck:
       test:
         - CMD
@@ -396,10 +469,9 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-recommended.log-1
     labels:
       lurus.component: log
       lurus.host: app-1
@@ -445,10 +517,9 @@ services:
     ulimits:
       nofile: 4512
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-recommended.nats-proxy-1
     labels:
       lurus.component: nats-proxy
       lurus.host: app-1
@@ -467,11 +538,22 @@ services:
       SESSION_COOKIE_TRUSTED_URL: "https://api.lurus.cn"
       SESSION_SECRET: "${NEW_API_SESSION_SECRET:?run cargo xtask secrets recommended}"
       SHUTDOWN_TIMEOUT_SECONDS: "300"
-      SQL_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.41:6432/lurus_provider?sslmode=disable"
+      SQL_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets recommended}@app-1-data:6432/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       SQL_MAX_IDLE_CONNS: "10"
       SQL_MAX_OPEN_CONNS: "50"
       SYNC_FREQUENCY: "60"
+    volumes:
+      - type: bind
+        source: "./provided/tls.d/new-api-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
+    hostname: app-1
+    extra_hosts:
+      - "app-1-data:10.0.1.41"
+      - "app-1:10.0.0.11"
     healthcheck:
       test:
         - CMD
@@ -504,10 +586,9 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-recommended.new-api-1
     labels:
       lurus.component: new-api
       lurus.host: app-1
@@ -557,10 +638,9 @@ services:
     ulimits:
       nofile: 9216
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-recommended.nginx-1
     labels:
       lurus.component: nginx
       lurus.host: app-1
@@ -582,10 +662,9 @@ services:
     ulimits:
       nofile: 1024
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-recommended.nginx-exporter-1
     labels:
       lurus.component: nginx
       lurus.host: app-1
@@ -627,10 +706,9 @@ services:
     ulimits:
       nofile: 1024
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-recommended.node-exporter-app-1
     labels:
       lurus.component: node-exporter
       lurus.host: app-1
@@ -646,6 +724,12 @@ services:
       SWITCHOVER_PASSWORD: "${PG_SWITCHOVER_PASSWORD:?run cargo xtask secrets recommended}"
     volumes:
       - "./config/pgbouncer-1/pgbouncer:/etc/pgbouncer:ro"
+      - type: bind
+        source: "./provided/tls.d/pgbouncer-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
@@ -675,21 +759,28 @@ services:
     ulimits:
       nofile: 2048
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-recommended.pgbouncer-1
     labels:
       lurus.component: pgbouncer
       lurus.host: app-1
+      lurus.encryption: required
       lurus.config: "11460716b79fb9aa"
   pgbouncer-exporter-1:
     image: "prometheuscommunity/pgbouncer-exporter:v0.10.2"
     command:
-      - "--pgBouncer.connectionString=postgres://stats@10.0.1.41:6432/pgbouncer?sslmode=disable"
+      - "--pgBouncer.connectionString=postgres://stats@10.0.1.41:6432/pgbouncer?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       - "--web.listen-address=10.0.1.41:9127"
     environment:
       PGPASSWORD: "${PGBOUNCER_STATS_PASSWORD:?run cargo xtask secrets recommended}"
+    volumes:
+      - type: bind
+        source: "./provided/tls.d/pgbouncer-exporter-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     restart: unless-stopped
     read_only: true
@@ -702,10 +793,9 @@ services:
     ulimits:
       nofile: 1024
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-recommended.pgbouncer-exporter-1
     labels:
       lurus.component: pgbouncer
       lurus.host: app-1
@@ -716,15 +806,21 @@ services:
       - sh
       - /app/placeholder.sh
     environment:
-      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.41:4223"
-      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.41:5000/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.41:5001/lurus_provider?sslmode=disable"
+      NATS_URL: "tls://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@app-1-data:4223"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets recommended}@app-1-data:5000/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets recommended}@app-1-data:5001/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       PORT: "18110"
-      REDIS_ADDRS: "10.0.1.31:7001,10.0.1.32:7002,10.0.1.33:7003,10.0.1.36:7004,10.0.1.34:7005,10.0.1.35:7006"
+      REDIS_ADDRS: "redis-1-data:7501,redis-2-data:7502,redis-3-data:7503,redis-6-data:7504,redis-4-data:7505,redis-5-data:7506"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets recommended}"
-      REDIS_TLS: "false"
-      SSL_CERT_FILE: ""
+      REDIS_TLS: "true"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
+      - type: bind
+        source: "./provided/tls.d/provider-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
       - type: bind
         source: "./config/provider-1/app/placeholder.sh"
         target: /app/placeholder.sh
@@ -732,6 +828,16 @@ services:
         bind:
           create_host_path: false
     network_mode: host
+    hostname: app-1
+    extra_hosts:
+      - "app-1-data:10.0.1.41"
+      - "app-1:10.0.0.11"
+      - "redis-1-data:10.0.1.31"
+      - "redis-2-data:10.0.1.32"
+      - "redis-3-data:10.0.1.33"
+      - "redis-4-data:10.0.1.34"
+      - "redis-5-data:10.0.1.35"
+      - "redis-6-data:10.0.1.36"
     healthcheck:
       test:
         - CMD
@@ -760,10 +866,9 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-recommended.provider-1
     labels:
       lurus.component: provider
       lurus.host: app-1
@@ -775,15 +880,21 @@ services:
       - sh
       - /app/placeholder.sh
     environment:
-      NATS_URL: "nats://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.41:4223"
-      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.41:5000/lurus_provider?sslmode=disable"
-      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets recommended}@10.0.1.41:5001/lurus_provider?sslmode=disable"
+      NATS_URL: "tls://app:${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}@app-1-data:4223"
+      PG_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets recommended}@app-1-data:5000/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
+      PG_REPLICA_DSN: "postgresql://provider:${PG_USER_PROVIDER_PASSWORD:?run cargo xtask secrets recommended}@app-1-data:5001/lurus_provider?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       PORT: "18140"
-      REDIS_ADDRS: "10.0.1.31:7001,10.0.1.32:7002,10.0.1.33:7003,10.0.1.36:7004,10.0.1.34:7005,10.0.1.35:7006"
+      REDIS_ADDRS: "redis-1-data:7501,redis-2-data:7502,redis-3-data:7503,redis-6-data:7504,redis-4-data:7505,redis-5-data:7506"
       REDIS_PASSWORD: "${REDIS_PASSWORD:?run cargo xtask secrets recommended}"
-      REDIS_TLS: "false"
-      SSL_CERT_FILE: ""
+      REDIS_TLS: "true"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
+      - type: bind
+        source: "./provided/tls.d/sync-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
       - type: bind
         source: "./config/sync-1/app/placeholder.sh"
         target: /app/placeholder.sh
@@ -791,6 +902,16 @@ services:
         bind:
           create_host_path: false
     network_mode: host
+    hostname: app-1
+    extra_hosts:
+      - "app-1-data:10.0.1.41"
+      - "app-1:10.0.0.11"
+      - "redis-1-data:10.0.1.31"
+      - "redis-2-data:10.0.1.32"
+      - "redis-3-data:10.0.1.33"
+      - "redis-4-data:10.0.1.34"
+      - "redis-5-data:10.0.1.35"
+      - "redis-6-data:10.0.1.36"
     healthcheck:
       test:
         - CMD
@@ -819,10 +940,9 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-recommended.sync-1
     labels:
       lurus.component: sync
       lurus.host: app-1

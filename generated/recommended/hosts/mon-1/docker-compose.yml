@@ -44,10 +44,9 @@ services:
     ulimits:
       nofile: 1024
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-recommended.alertmanager-1
     labels:
       lurus.component: alertmanager
       lurus.host: mon-1
@@ -105,14 +104,13 @@ services:
     ulimits:
       nofile: 1024
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-recommended.backups-1
     labels:
       lurus.component: backups
       lurus.host: mon-1
-      lurus.config: "38b59aecdbd3ae4c"
+      lurus.config: "58de3e063c840fed"
   backups-nats:
     image: "ghcr.io/lurus/patroni-backups:16.16-nats2.15.4-redis7.2.17-4f690437"
     pull_policy: never
@@ -125,6 +123,7 @@ services:
     environment:
       LINK_ADDRESS: "10.0.1.51"
       LINK_SECRET: "${BACKUPS_LINK:?run cargo xtask secrets recommended}"
+      NATS_AUTHORITY: /etc/cluster-tls/ca.crt
       NATS_DESCRIBED: "USAGE:name,subjects,storage,num_replicas,max_bytes,retention,discard,max_age,duplicate_window EVENTS:name,subjects,storage,num_replicas,max_bytes,retention,discard,max_age,duplicate_window"
       NATS_PASSWORD: "${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}"
       NATS_SERVERS: "10.0.1.21:4222,10.0.1.22:4222,10.0.1.23:4222"
@@ -133,6 +132,12 @@ services:
       PGBACKREST_REPO1_CIPHER_PASS: "${BACKUPS_PASS:?run cargo xtask secrets recommended}"
     volumes:
       - "backups-1-repository:/var/lib/postgresql/data"
+      - type: bind
+        source: "./provided/tls.d/backups-nats"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     restart: "no"
     scale: 0
@@ -168,6 +173,7 @@ services:
     environment:
       LINK_ADDRESS: "10.0.1.51"
       LINK_SECRET: "${BACKUPS_LINK:?run cargo xtask secrets recommended}"
+      NATS_AUTHORITY: /etc/cluster-tls/ca.crt
       NATS_DESCRIBED: "USAGE:name,subjects,storage,num_replicas,max_bytes,retention,discard,max_age,duplicate_window EVENTS:name,subjects,storage,num_replicas,max_bytes,retention,discard,max_age,duplicate_window"
       NATS_PASSWORD: "${NATS_APP_PASSWORD:?run cargo xtask secrets recommended}"
       NATS_SERVERS: "10.0.1.21:4222,10.0.1.22:4222,10.0.1.23:4222"
@@ -176,6 +182,12 @@ services:
       PGBACKREST_REPO1_CIPHER_PASS: "${BACKUPS_PASS:?run cargo xtask secrets recommended}"
     volumes:
       - "backups-1-repository:/var/lib/postgresql/data"
+      - type: bind
+        source: "./provided/tls.d/backups-nats-try"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     restart: "no"
     scale: 0
@@ -289,9 +301,16 @@ services:
       LINK_SECRET: "${BACKUPS_LINK:?run cargo xtask secrets recommended}"
       PGBACKREST_REPO1_CIPHER_PASS: "${BACKUPS_PASS:?run cargo xtask secrets recommended}"
       REDISCLI_AUTH: "${REDIS_PASSWORD:?run cargo xtask secrets recommended}"
-      REDIS_SERVERS: "10.0.1.31:7001,10.0.1.32:7002,10.0.1.33:7003,10.0.1.36:7004,10.0.1.34:7005,10.0.1.35:7006"
+      REDIS_AUTHORITY: /etc/cluster-tls/ca.crt
+      REDIS_SERVERS: "10.0.1.31:7501,10.0.1.32:7502,10.0.1.33:7503,10.0.1.36:7504,10.0.1.34:7505,10.0.1.35:7506"
     volumes:
       - "backups-1-repository:/var/lib/postgresql/data"
+      - type: bind
+        source: "./provided/tls.d/backups-redis"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     restart: "no"
     scale: 0
@@ -329,9 +348,16 @@ services:
       LINK_SECRET: "${BACKUPS_LINK:?run cargo xtask secrets recommended}"
       PGBACKREST_REPO1_CIPHER_PASS: "${BACKUPS_PASS:?run cargo xtask secrets recommended}"
       REDISCLI_AUTH: "${REDIS_PASSWORD:?run cargo xtask secrets recommended}"
-      REDIS_SERVERS: "10.0.1.31:7001,10.0.1.32:7002,10.0.1.33:7003,10.0.1.36:7004,10.0.1.34:7005,10.0.1.35:7006"
+      REDIS_AUTHORITY: /etc/cluster-tls/ca.crt
+      REDIS_SERVERS: "10.0.1.31:7501,10.0.1.32:7502,10.0.1.33:7503,10.0.1.36:7504,10.0.1.34:7505,10.0.1.35:7506"
     volumes:
       - "backups-1-repository:/var/lib/postgresql/data"
+      - type: bind
+        source: "./provided/tls.d/backups-redis-try"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     restart: "no"
     scale: 0
@@ -367,17 +393,24 @@ services:
       CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run cargo xtask secrets recommended}"
       CONSUL_HTTP_ADDR: "127.0.0.1:8500"
       GOMEMLIMIT: "181193931B"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
       - "./config/consul-agents-mon-1/agent:/etc/consul/agent:ro"
       - "./config/consul-agents-mon-1/on-mon-1:/etc/consul/on-mon-1:ro"
       - "consul-agents-mon-1-data:/consul/data"
+      - type: bind
+        source: "./provided/tls.d/consul-agents-mon-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
         - CMD
         - sh
         - "-c"
-        - "wget -q -T 3 -O - http://10.0.1.51:8500/v1/status/leader | grep -q :"
+        - "wget -q -T 3 -O - http://127.0.0.1:8500/v1/status/leader | grep -q :"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -395,14 +428,14 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-recommended.consul-agents-mon-1
     labels:
       lurus.component: consul
       lurus.host: mon-1
-      lurus.config: "e85b38e5f8e3795a"
+      lurus.encryption: required
+      lurus.config: "3f65916cbf2b8ab2"
   node-exporter-mon-1:
     image: "prom/node-exporter:v1.12.1"
     command:
@@ -441,10 +474,9 @@ services:
     ulimits:
       nofile: 1024
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-recommended.node-exporter-mon-1
     labels:
       lurus.component: node-exporter
       lurus.host: mon-1
@@ -469,6 +501,12 @@ services:
       - "./config/prometheus-1/prometheus:/etc/prometheus:ro"
       - "./config/prometheus-1/prometheus-rules:/etc/prometheus-rules:ro"
       - "prometheus-1-data:/prometheus"
+      - type: bind
+        source: "./provided/tls.d/prometheus-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
@@ -497,10 +535,9 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-recommended.prometheus-1
     labels:
       lurus.component: prometheus
       lurus.host: mon-1

@@ -44,10 +44,9 @@ services:
     ulimits:
       nofile: 1024
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-recommended.alertmanager-2
     labels:
       lurus.component: alertmanager
       lurus.host: mon-2
@@ -68,6 +67,12 @@ services:
     volumes:
       - "./config/clickhouse-1/clickhouse:/etc/clickhouse:ro"
       - "clickhouse-1-data:/var/tmp"
+      - type: bind
+        source: "./provided/tls.d/clickhouse-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
@@ -78,12 +83,14 @@ services:
         - /dev/null
         - "-T"
         - "3"
-        - "http://10.0.2.52:8123/ping"
+        - "--no-check-certificate"
+        - "https://10.0.2.52:8443/ping"
       interval: "10s"
       timeout: "5s"
       retries: 3
       start_period: "60s"
     restart: unless-stopped
+    init: true
     read_only: true
     tmpfs:
       - "/var/lib/clickhouse:size=2g"
@@ -97,14 +104,14 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-recommended.clickhouse-1
     labels:
       lurus.component: clickhouse
       lurus.host: mon-2
-      lurus.config: "292be38d6bafdace"
+      lurus.encryption: required
+      lurus.config: "bee7fd749f56af32"
   clickhouse-schema:
     image: "clickhouse/clickhouse-server:26.8.36.3-alpine"
     user: "101:101"
@@ -115,6 +122,12 @@ services:
       CLICKHOUSE_ADMIN_PASSWORD: "${CLICKHOUSE_ADMIN_PASSWORD:?run cargo xtask secrets recommended}"
     volumes:
       - "./config/clickhouse-schema/clickhouse:/etc/clickhouse:ro"
+      - type: bind
+        source: "./provided/tls.d/clickhouse-schema"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     depends_on:
       clickhouse-1:
@@ -134,14 +147,13 @@ services:
     ulimits:
       nofile: 1024
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-recommended.clickhouse-schema
     labels:
       lurus.component: clickhouse
       lurus.host: mon-2
-      lurus.config: "ed7604ebe0bd7590"
+      lurus.config: "d8e7d4d57af5ae2b"
   consul-agents-mon-2:
     image: "hashicorp/consul:2.1.0"
     user: "100:1000"
@@ -154,17 +166,24 @@ services:
       CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run cargo xtask secrets recommended}"
       CONSUL_HTTP_ADDR: "127.0.0.1:8500"
       GOMEMLIMIT: "181193931B"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
       - "./config/consul-agents-mon-2/agent:/etc/consul/agent:ro"
       - "./config/consul-agents-mon-2/on-mon-2:/etc/consul/on-mon-2:ro"
       - "consul-agents-mon-2-data:/consul/data"
+      - type: bind
+        source: "./provided/tls.d/consul-agents-mon-2"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
         - CMD
         - sh
         - "-c"
-        - "wget -q -T 3 -O - http://10.0.1.52:8500/v1/status/leader | grep -q :"
+        - "wget -q -T 3 -O - http://127.0.0.1:8500/v1/status/leader | grep -q :"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -182,14 +201,14 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-recommended.consul-agents-mon-2
     labels:
       lurus.component: consul
       lurus.host: mon-2
-      lurus.config: "fc5e35ecb6cc049f"
+      lurus.encryption: required
+      lurus.config: "02d605ba689bc4c4"
   federation-1:
     image: "prom/prometheus:v3.13.5"
     entrypoint:
@@ -239,10 +258,9 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-recommended.federation-1
     labels:
       lurus.component: federation
       lurus.host: mon-2
@@ -299,10 +317,9 @@ services:
     ulimits:
       nofile: 1024
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-recommended.grafana-1
     labels:
       lurus.component: grafana
       lurus.host: mon-2
@@ -345,10 +362,9 @@ services:
     ulimits:
       nofile: 1024
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-recommended.node-exporter-mon-2
     labels:
       lurus.component: node-exporter
       lurus.host: mon-2
@@ -373,6 +389,12 @@ services:
       - "./config/prometheus-2/prometheus:/etc/prometheus:ro"
       - "./config/prometheus-2/prometheus-rules:/etc/prometheus-rules:ro"
       - "prometheus-2-data:/prometheus"
+      - type: bind
+        source: "./provided/tls.d/prometheus-2"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
@@ -401,10 +423,9 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-recommended.prometheus-2
     labels:
       lurus.component: prometheus
       lurus.host: mon-2

@@ -35,5 +35,5 @@ END
 timeout 7 clickhouse-client --config-file=\"\$folder/client.xml\" \${3:+--secure} --host=\"\$1\" --port=\"\$2\" \\
 --query=\"\$4\" 2>\"\$folder/error\" && exit
 { grep 'Code: ' \"\$folder/error\" || cat \"\$folder/error\"; } | sed 's/.*Exception: //; q'
-exit 1" sh 10.0.2.52 9000 '' 'INSERT INTO logs.events SELECT * FROM logs.events WHERE 0' &
+exit 1" sh 10.0.2.52 9440 /etc/cluster-tls/ca.crt 'INSERT INTO logs.events SELECT * FROM logs.events WHERE 0' &
 wait

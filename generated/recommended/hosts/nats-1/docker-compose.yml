@@ -14,17 +14,24 @@ services:
       CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run cargo xtask secrets recommended}"
       CONSUL_HTTP_ADDR: "127.0.0.1:8500"
       GOMEMLIMIT: "483183819B"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
       - "./config/consul-1/agent:/etc/consul/agent:ro"
       - "./config/consul-1/on-nats-1:/etc/consul/on-nats-1:ro"
       - "consul-1-data:/consul/data"
+      - type: bind
+        source: "./provided/tls.d/consul-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
         - CMD
         - sh
         - "-c"
-        - "wget -q -T 3 -O - http://10.0.1.21:8500/v1/status/leader | grep -q :"
+        - "wget -q -T 3 -O - http://127.0.0.1:8500/v1/status/leader | grep -q :"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -42,14 +49,14 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-recommended.consul-1
     labels:
       lurus.component: consul
       lurus.host: nats-1
-      lurus.config: "0ef72ff188f5a730"
+      lurus.encryption: required
+      lurus.config: "e9274aa1dafe10ad"
   nats-1:
     image: "nats:2.15.4-alpine"
     user: "1000:1000"
@@ -67,6 +74,12 @@ services:
     volumes:
       - "./config/nats-1/nats:/etc/nats:ro"
       - "nats-1-data:/var/tmp"
+      - type: bind
+        source: "./provided/tls.d/nats-1"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
@@ -96,14 +109,14 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-recommended.nats-1
     labels:
       lurus.component: nats
       lurus.host: nats-1
-      lurus.config: "fd64706d7aa82f72"
+      lurus.encryption: required
+      lurus.config: "635c746642dec83c"
   nats-exporter-1:
     image: "natsio/prometheus-nats-exporter:0.20.3"
     user: "1000:1000"
@@ -127,10 +140,9 @@ services:
     ulimits:
       nofile: 1024
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-recommended.nats-exporter-1
     labels:
       lurus.component: nats
       lurus.host: nats-1
@@ -146,6 +158,12 @@ services:
       NATS_USER: app
     volumes:
       - "./config/nats-streams/nats:/etc/nats:ro"
+      - type: bind
+        source: "./provided/tls.d/nats-streams"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     depends_on:
       nats-1:
@@ -164,14 +182,13 @@ services:
     ulimits:
       nofile: 1024
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-recommended.nats-streams
     labels:
       lurus.component: nats
       lurus.host: nats-1
-      lurus.config: "5a356c01d1c23a8a"
+      lurus.config: "34608c3c262157cc"
   node-exporter-nats-1:
     image: "prom/node-exporter:v1.12.1"
     command:
@@ -210,10 +227,9 @@ services:
     ulimits:
       nofile: 1024
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-recommended.node-exporter-nats-1
     labels:
       lurus.component: node-exporter
       lurus.host: nats-1

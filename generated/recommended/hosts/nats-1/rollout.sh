@@ -96,7 +96,7 @@ other_ports() {
 installed_paths() {
     [ ! -e "$state/brought" ] ||
         awk -v home=$home 'BEGIN { print home } { do if (!seen[$0]++) print home "/" $0; while (sub(/\/[^\/]*$/, "")) }' "$state/brought"
-    for path in /etc/chrony/conf.d/60-lurus-recommended.conf /etc/chrony/sources.d/60-lurus-recommended.sources /etc/docker/daemon.json /etc/lurus-recommended/record-readiness /etc/lurus-recommended/tell-differences /etc/nftables.conf /etc/sysctl.d/60-lurus-recommended.conf /etc/systemd/system/docker.service.d/60-lurus-recommended.conf /etc/systemd/system/lurus-recommended.differences.service /etc/systemd/system/lurus-recommended.differences.timer /etc/systemd/system/lurus-recommended.readiness.service /etc/systemd/system/lurus-recommended.readiness.timer /etc/systemd/system/nftables.service.d/60-lurus-recommended.conf /etc/tmpfiles.d/lurus-recommended.differences.conf; do
+    for path in /etc/chrony/conf.d/60-lurus-recommended.conf /etc/chrony/sources.d/60-lurus-recommended.sources /etc/docker/daemon.json /etc/lurus-recommended/record-readiness /etc/lurus-recommended/tell-differences /etc/nftables.conf /etc/rsyslog.d/40-lurus-recommended.conf /etc/sysctl.d/60-lurus-recommended.conf /etc/systemd/journald.conf.d/60-lurus-recommended.conf /etc/systemd/system/docker.service.d/60-lurus-recommended.conf /etc/systemd/system/lurus-recommended.differences.service /etc/systemd/system/lurus-recommended.differences.timer /etc/systemd/system/lurus-recommended.readiness.service /etc/systemd/system/lurus-recommended.readiness.timer /etc/systemd/system/nftables.service.d/60-lurus-recommended.conf /etc/tmpfiles.d/lurus-recommended.differences.conf; do
         if cmp -s "system$path" "$path" && ! grep -qsxF "$path" "$state/left-alone"; then echo "$path"; fi
     done
 }
@@ -187,7 +187,7 @@ survey() {
             echo "note the host's own $firewall becomes /etc/nftables.local.conf and is still loaded at boot; a port is open only if the cluster's rules let it in too"
         fi
     fi
-    for path in /etc/chrony/conf.d/60-lurus-recommended.conf /etc/chrony/sources.d/60-lurus-recommended.sources /etc/docker/daemon.json /etc/lurus-recommended/record-readiness /etc/lurus-recommended/tell-differences /etc/nftables.conf /etc/sysctl.d/60-lurus-recommended.conf /etc/systemd/system/docker.service.d/60-lurus-recommended.conf /etc/systemd/system/lurus-recommended.differences.service /etc/systemd/system/lurus-recommended.differences.timer /etc/systemd/system/lurus-recommended.readiness.service /etc/systemd/system/lurus-recommended.readiness.timer /etc/systemd/system/nftables.service.d/60-lurus-recommended.conf /etc/tmpfiles.d/lurus-recommended.differences.conf; do
+    for path in /etc/chrony/conf.d/60-lurus-recommended.conf /etc/chrony/sources.d/60-lurus-recommended.sources /etc/docker/daemon.json /etc/lurus-recommended/record-readiness /etc/lurus-recommended/tell-differences /etc/nftables.conf /etc/rsyslog.d/40-lurus-recommended.conf /etc/sysctl.d/60-lurus-recommended.conf /etc/systemd/journald.conf.d/60-lurus-recommended.conf /etc/systemd/system/docker.service.d/60-lurus-recommended.conf /etc/systemd/system/lurus-recommended.differences.service /etc/systemd/system/lurus-recommended.differences.timer /etc/systemd/system/lurus-recommended.readiness.service /etc/systemd/system/lurus-recommended.readiness.timer /etc/systemd/system/nftables.service.d/60-lurus-recommended.conf /etc/tmpfiles.d/lurus-recommended.differences.conf; do
         if [ "$path" != $firewall ] && [ "$path" != $daemon ] && [ -e "$path" ] && ! is_generated "$path"; then
             echo "refuse $path on nats-1 is not this cluster's, and cannot be merged: if nothing needs it, \`ssh nats-1 sudo mv $path $path.other\`"
         fi
@@ -206,7 +206,7 @@ survey() {
             ;;
     esac
     unguarded_volumes | sed 's/^/note at boot, Docker will wait for the file system of /'
-    for path in /etc/chrony/conf.d/60-lurus-recommended.conf /etc/chrony/sources.d/60-lurus-recommended.sources /etc/docker/daemon.json /etc/lurus-recommended/record-readiness /etc/lurus-recommended/tell-differences /etc/nftables.conf /etc/sysctl.d/60-lurus-recommended.conf /etc/systemd/system/docker.service.d/60-lurus-recommended.conf /etc/systemd/system/lurus-recommended.differences.service /etc/systemd/system/lurus-recommended.differences.timer /etc/systemd/system/lurus-recommended.readiness.service /etc/systemd/system/lurus-recommended.readiness.timer /etc/systemd/system/nftables.service.d/60-lurus-recommended.conf /etc/tmpfiles.d/lurus-recommended.differences.conf; do
+    for path in /etc/chrony/conf.d/60-lurus-recommended.conf /etc/chrony/sources.d/60-lurus-recommended.sources /etc/docker/daemon.json /etc/lurus-recommended/record-readiness /etc/lurus-recommended/tell-differences /etc/nftables.conf /etc/rsyslog.d/40-lurus-recommended.conf /etc/sysctl.d/60-lurus-recommended.conf /etc/systemd/journald.conf.d/60-lurus-recommended.conf /etc/systemd/system/docker.service.d/60-lurus-recommended.conf /etc/systemd/system/lurus-recommended.differences.service /etc/systemd/system/lurus-recommended.differences.timer /etc/systemd/system/lurus-recommended.readiness.service /etc/systemd/system/lurus-recommended.readiness.timer /etc/systemd/system/nftables.service.d/60-lurus-recommended.conf /etc/tmpfiles.d/lurus-recommended.differences.conf; do
         case $path in */journald.conf.d/*) [ -e "$path" ] || echo "note the host's whole journal gets the size of \`.journal(…)\`, and no rate limit; its oldest entries make room" ;; esac
     done
     # Before the first `apt-get update`, apt knows no packages; `set-up` then looks again.
@@ -235,7 +235,7 @@ drift() {
     [ ! -e "$state/timers" ] || echo "the timers of scheduled tasks have not been started"
     unguarded_volumes | sed 's/^/at boot, Docker does not wait for the file system of /'
     has_firewall || echo "the firewall that is loaded is not the described one"
-    for path in /etc/chrony/conf.d/60-lurus-recommended.conf /etc/chrony/sources.d/60-lurus-recommended.sources /etc/docker/daemon.json /etc/lurus-recommended/record-readiness /etc/lurus-recommended/tell-differences /etc/nftables.conf /etc/sysctl.d/60-lurus-recommended.conf /etc/systemd/system/docker.service.d/60-lurus-recommended.conf /etc/systemd/system/lurus-recommended.differences.service /etc/systemd/system/lurus-recommended.differences.timer /etc/systemd/system/lurus-recommended.readiness.service /etc/systemd/system/lurus-recommended.readiness.timer /etc/systemd/system/nftables.service.d/60-lurus-recommended.conf /etc/tmpfiles.d/lurus-recommended.differences.conf; do
+    for path in /etc/chrony/conf.d/60-lurus-recommended.conf /etc/chrony/sources.d/60-lurus-recommended.sources /etc/docker/daemon.json /etc/lurus-recommended/record-readiness /etc/lurus-recommended/tell-differences /etc/nftables.conf /etc/rsyslog.d/40-lurus-recommended.conf /etc/sysctl.d/60-lurus-recommended.conf /etc/systemd/journald.conf.d/60-lurus-recommended.conf /etc/systemd/system/docker.service.d/60-lurus-recommended.conf /etc/systemd/system/lurus-recommended.differences.service /etc/systemd/system/lurus-recommended.differences.timer /etc/systemd/system/lurus-recommended.readiness.service /etc/systemd/system/lurus-recommended.readiness.timer /etc/systemd/system/nftables.service.d/60-lurus-recommended.conf /etc/tmpfiles.d/lurus-recommended.differences.conf; do
         cmp -s "system$path" "$path" || grep -qsxF "$path" "$state/left-alone" || echo "$path differs"
     done
     [ ! -e "$state/brought" ] || grep -v '^provided/tls\.d/' "$state/brought" | while IFS= read -r file; do
@@ -259,7 +259,7 @@ apt_install() {
 # Sets `missing` and `docker` to the packages that have to be installed. Fails before anything is installed if they cannot be had.
 choose_packages() {
     missing="" docker=""
-    for package in chrony curl nftables; do is_installed $package || missing="$missing $package"; done
+    for package in chrony curl nftables openssl; do is_installed $package || missing="$missing $package"; done
     if [ -z "$missing" ] && has_compose && [ ! -e "$state/installing" ]; then return; fi
     # `update` has a lock of its own, for which apt does not wait.
     end=$(($(date +%s) + 600))
@@ -354,7 +354,7 @@ copy_system() {
     else
         echo $daemon > "$state/left-alone"
     fi
-    for path in /etc/chrony/conf.d/60-lurus-recommended.conf /etc/chrony/sources.d/60-lurus-recommended.sources /etc/docker/daemon.json /etc/lurus-recommended/record-readiness /etc/lurus-recommended/tell-differences /etc/nftables.conf /etc/sysctl.d/60-lurus-recommended.conf /etc/systemd/system/docker.service.d/60-lurus-recommended.conf /etc/systemd/system/lurus-recommended.differences.service /etc/systemd/system/lurus-recommended.differences.timer /etc/systemd/system/lurus-recommended.readiness.service /etc/systemd/system/lurus-recommended.readiness.timer /etc/systemd/system/nftables.service.d/60-lurus-recommended.conf /etc/tmpfiles.d/lurus-recommended.differences.conf; do
+    for path in /etc/chrony/conf.d/60-lurus-recommended.conf /etc/chrony/sources.d/60-lurus-recommended.sources /etc/docker/daemon.json /etc/lurus-recommended/record-readiness /etc/lurus-recommended/tell-differences /etc/nftables.conf /etc/rsyslog.d/40-lurus-recommended.conf /etc/sysctl.d/60-lurus-recommended.conf /etc/systemd/journald.conf.d/60-lurus-recommended.conf /etc/systemd/system/docker.service.d/60-lurus-recommended.conf /etc/systemd/system/lurus-recommended.differences.service /etc/systemd/system/lurus-recommended.differences.timer /etc/systemd/system/lurus-recommended.readiness.service /etc/systemd/system/lurus-recommended.readiness.timer /etc/systemd/system/nftables.service.d/60-lurus-recommended.conf /etc/tmpfiles.d/lurus-recommended.differences.conf; do
         if [ "$path" = $firewall ] || cmp -s "system$path" "$path" || grep -qxF "$path" "$state/left-alone"; then continue; fi
         # Noted first, so that what has to follow is done even if this run ends here. A Docker that is still to come needs no restart.
         [ "$path" = $daemon ] && ! command -v docker > /dev/null || echo "$path" >> "$state/pending"
@@ -466,7 +466,7 @@ set_up() {
     choose_packages
     touch "$state/pending"
     list_system
-    remove_others 'chrony nftables lurus-recommended.differences.timer lurus-recommended.readiness.timer' '/etc/chrony/conf.d/60-lurus-recommended.conf /etc/chrony/sources.d/60-lurus-recommended.sources /etc/docker/daemon.json /etc/lurus-recommended/record-readiness /etc/lurus-recommended/tell-differences /etc/nftables.conf /etc/sysctl.d/60-lurus-recommended.conf /etc/systemd/system/docker.service.d/60-lurus-recommended.conf /etc/systemd/system/lurus-recommended.differences.service /etc/systemd/system/lurus-recommended.differences.timer /etc/systemd/system/lurus-recommended.readiness.service /etc/systemd/system/lurus-recommended.readiness.timer /etc/systemd/system/nftables.service.d/60-lurus-recommended.conf /etc/tmpfiles.d/lurus-recommended.differences.conf'
+    remove_others 'chrony nftables lurus-recommended.differences.timer lurus-recommended.readiness.timer' '/etc/chrony/conf.d/60-lurus-recommended.conf /etc/chrony/sources.d/60-lurus-recommended.sources /etc/docker/daemon.json /etc/lurus-recommended/record-readiness /etc/lurus-recommended/tell-differences /etc/nftables.conf /etc/rsyslog.d/40-lurus-recommended.conf /etc/sysctl.d/60-lurus-recommended.conf /etc/systemd/journald.conf.d/60-lurus-recommended.conf /etc/systemd/system/docker.service.d/60-lurus-recommended.conf /etc/systemd/system/lurus-recommended.differences.service /etc/systemd/system/lurus-recommended.differences.timer /etc/systemd/system/lurus-recommended.readiness.service /etc/systemd/system/lurus-recommended.readiness.timer /etc/systemd/system/nftables.service.d/60-lurus-recommended.conf /etc/tmpfiles.d/lurus-recommended.differences.conf'
     # Before the packages: Docker chooses the addresses of its bridge when it first starts.
     copy_system
     repair_modes
@@ -479,7 +479,7 @@ set_up() {
         sort -u "$state/pending"
         # Only our own: a mistake in a file of somebody else is no reason to stop.
         sysctl --quiet --load /etc/sysctl.d/60-lurus-recommended.conf
-        for path in /etc/chrony/conf.d/60-lurus-recommended.conf /etc/chrony/sources.d/60-lurus-recommended.sources /etc/docker/daemon.json /etc/lurus-recommended/record-readiness /etc/lurus-recommended/tell-differences /etc/nftables.conf /etc/sysctl.d/60-lurus-recommended.conf /etc/systemd/system/docker.service.d/60-lurus-recommended.conf /etc/systemd/system/lurus-recommended.differences.service /etc/systemd/system/lurus-recommended.differences.timer /etc/systemd/system/lurus-recommended.readiness.service /etc/systemd/system/lurus-recommended.readiness.timer /etc/systemd/system/nftables.service.d/60-lurus-recommended.conf /etc/tmpfiles.d/lurus-recommended.differences.conf; do case $path in /etc/tmpfiles.d/*) systemd-tmpfiles --create "$path" ;; esac; done
+        for path in /etc/chrony/conf.d/60-lurus-recommended.conf /etc/chrony/sources.d/60-lurus-recommended.sources /etc/docker/daemon.json /etc/lurus-recommended/record-readiness /etc/lurus-recommended/tell-differences /etc/nftables.conf /etc/rsyslog.d/40-lurus-recommended.conf /etc/sysctl.d/60-lurus-recommended.conf /etc/systemd/journald.conf.d/60-lurus-recommended.conf /etc/systemd/system/docker.service.d/60-lurus-recommended.conf /etc/systemd/system/lurus-recommended.differences.service /etc/systemd/system/lurus-recommended.differences.timer /etc/systemd/system/lurus-recommended.readiness.service /etc/systemd/system/lurus-recommended.readiness.timer /etc/systemd/system/nftables.service.d/60-lurus-recommended.conf /etc/tmpfiles.d/lurus-recommended.differences.conf; do case $path in /etc/tmpfiles.d/*) systemd-tmpfiles --create "$path" ;; esac; done
         systemctl daemon-reload
     fi
     if grep -q /journald.conf.d/ "$state/pending"; then systemctl restart systemd-journald && journalctl --flush || exit; fi
@@ -729,6 +729,8 @@ take() {
 # The next rollout finds that the member is not as described, and installs its new files again.
 revert() {
     before=$state/before secrets=$state/before/.env
+    # The release has failed before `take`, so the member runs as it did.
+    [ -e "$before" ] || [ -e "$state/first" ] || return 0
     [ -e "$before/docker-compose.yml" ] || fail "nats-1 has no older files to start $1 from"
     [ -e "$secrets" ] || secrets=$home/.env
     if [ -d "$before/config/$1" ]; then

@@ -14,17 +14,24 @@ services:
       CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run cargo xtask secrets recommended}"
       CONSUL_HTTP_ADDR: "127.0.0.1:8500"
       GOMEMLIMIT: "483183819B"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
       - "./config/consul-2/agent:/etc/consul/agent:ro"
       - "./config/consul-2/on-nats-2:/etc/consul/on-nats-2:ro"
       - "consul-2-data:/consul/data"
+      - type: bind
+        source: "./provided/tls.d/consul-2"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
         - CMD
         - sh
         - "-c"
-        - "wget -q -T 3 -O - http://10.0.1.22:8500/v1/status/leader | grep -q :"
+        - "wget -q -T 3 -O - http://127.0.0.1:8500/v1/status/leader | grep -q :"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -42,14 +49,14 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-recommended.consul-2
     labels:
       lurus.component: consul
       lurus.host: nats-2
-      lurus.config: "876726fe94eadb87"
+      lurus.encryption: required
+      lurus.config: "19af27e63ad6543c"
   nats-2:
     image: "nats:2.15.4-alpine"
     user: "1000:1000"
@@ -67,6 +74,12 @@ services:
     volumes:
       - "./config/nats-2/nats:/etc/nats:ro"
       - "nats-2-data:/var/tmp"
+      - type: bind
+        source: "./provided/tls.d/nats-2"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
@@ -96,14 +109,14 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-recommended.nats-2
     labels:
       lurus.component: nats
       lurus.host: nats-2
-      lurus.config: "9367e3c850b43546"
+      lurus.encryption: required
+      lurus.config: "c9d4e13e59d41121"
   nats-exporter-2:
     image: "natsio/prometheus-nats-exporter:0.20.3"
     user: "1000:1000"
@@ -127,10 +140,9 @@ services:
     ulimits:
       nofile: 1024
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-recommended.nats-exporter-2
     labels:
       lurus.component: nats
       lurus.host: nats-2
@@ -172,10 +184,9 @@ services:
     ulimits:
       nofile: 1024
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-recommended.node-exporter-nats-2
     labels:
       lurus.component: node-exporter
       lurus.host: nats-2

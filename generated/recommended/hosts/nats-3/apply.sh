@@ -45,12 +45,14 @@ members() {
     costs() {
         if is_changed config/consul-3/agent/agent.json; then at restart renews; fi
         if is_changed config/consul-3/agent/start.sh; then at restart renews; fi
-        if is_changed config/consul-3/on-nats-3/services.json; then at reload docker exec lurus-recommended-consul-3-1 consul reload; fi
+        if is_changed config/consul-3/on-nats-3/services.json; then at reload docker exec lurus-recommended-consul-3-1 sh -c 'kill -HUP 1'; fi
+        if is_changed provided/tls.d/consul-3/tls.crt; then at reload docker exec lurus-recommended-consul-3-1 sh -c 'kill -HUP 1'; fi
     }
     visit
     member nats-3 stores server
     has_peers=yes
     store=nats checked_on='nats-1'
+    costs() { if is_changed provided/tls.d/nats-3/tls.crt; then at reload docker exec lurus-recommended-nats-3-1 sh /etc/nats/tls.sh; fi; }
     visit
     member nats-exporter-3 stores server
     visit
@@ -85,20 +87,20 @@ fixed_values() {
     fixed '`database` of clickhouse' lurus_logs
     fixed '`disk` of clickhouse' 200GiB
     fixed '`retention` of clickhouse' 30d
-    fixed 'the encryption of clickhouse' 'off '
-    fixed 'the members of clickhouse' b467984e04575fdb
+    fixed 'the encryption of clickhouse' 'required '
+    fixed 'the members of clickhouse' 4a4803010c1d9a4b
     fixed 'the version of clickhouse' clickhouse-server:26.8-alpine
     fixed 'the volumes of clickhouse' data
     fixed '`datacenter` of consul' dc1
-    fixed 'the encryption of consul' 'off '
-    fixed 'the members of consul' 823e6bd15e24b14a
+    fixed 'the encryption of consul' 'required '
+    fixed 'the members of consul' c9bc8c03f3d4cd88
     fixed 'the version of consul' consul:2.1
     fixed 'the volumes of consul' data
-    fixed 'the members of consul-agents' 55ec8f6a6a1e11e3
+    fixed 'the members of consul-agents' 4c493249ed5381e0
     fixed 'the version of consul-agents' consul:2.1
     fixed 'the volumes of consul-agents' data
-    fixed 'the encryption of etcd' 'off '
-    fixed 'the members of etcd' b9d7daab3c50d964
+    fixed 'the encryption of etcd' 'required certificate'
+    fixed 'the members of etcd' d8204da06489bd44
     fixed 'the version of etcd' etcd:v3.5
     fixed 'the volumes of etcd' data
     fixed '`disk` of federation' 10GiB
@@ -113,24 +115,25 @@ fixed_values() {
     fixed 'the volumes of grafana' data
     fixed '`stream` of nats' 'EVENTS (events.>, log.write, 3 replicas, 512MiB)'
     fixed '`stream` of nats' 'USAGE (usage.>, billing.usage, 3 replicas, 512MiB)'
-    fixed 'the encryption of nats' 'off '
+    fixed 'the encryption of nats' 'required '
     fixed 'the members of nats' 641018c4cab9165d
     fixed 'the version of nats' nats:2.15-alpine
     fixed 'the volumes of nats' data
     fixed '`database` of pg' 'lurus_billing '
     fixed '`database` of pg' 'lurus_provider '
-    fixed 'the encryption of pg' 'off '
+    fixed 'the encryption of pg' 'required '
     fixed 'the members of pg' 8aebecc76885b791
     fixed 'the version of pg' 'postgres:16-bookworm postgres:16-bookworm 4'
     fixed 'the volumes of pg' data
+    fixed 'the encryption of pgbouncer' 'required '
     fixed '`disk` of prometheus' 10GiB
     fixed '`retention` of prometheus' 15d
     fixed 'the encryption of prometheus' 'off '
     fixed 'the members of prometheus' 3b9da0525a2a5c2b
     fixed 'the version of prometheus' prometheus:v3.13
     fixed 'the volumes of prometheus' data
-    fixed 'the encryption of redis' 'off '
-    fixed 'the members of redis' 8bc9f5d53a5f0bc8
+    fixed 'the encryption of redis' 'required '
+    fixed 'the members of redis' 731bf9ecd2e772a5
     fixed 'the version of redis' redis:7.2-alpine
     fixed 'the volumes of redis' data
     fixed 'the key NEW_API_CRYPTO_SECRET of the cluster' ''

@@ -14,17 +14,24 @@ services:
       CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run cargo xtask secrets recommended}"
       CONSUL_HTTP_ADDR: "127.0.0.1:8500"
       GOMEMLIMIT: "483183819B"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
       - "./config/consul-3/agent:/etc/consul/agent:ro"
       - "./config/consul-3/on-nats-3:/etc/consul/on-nats-3:ro"
       - "consul-3-data:/consul/data"
+      - type: bind
+        source: "./provided/tls.d/consul-3"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
         - CMD
         - sh
         - "-c"
-        - "wget -q -T 3 -O - http://10.0.1.23:8500/v1/status/leader | grep -q :"
+        - "wget -q -T 3 -O - http://127.0.0.1:8500/v1/status/leader | grep -q :"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -42,14 +49,14 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-recommended.consul-3
     labels:
       lurus.component: consul
       lurus.host: nats-3
-      lurus.config: "3bdbefc6aeac40b7"
+      lurus.encryption: required
+      lurus.config: "86388d802e3b9524"
   nats-3:
     image: "nats:2.15.4-alpine"
     user: "1000:1000"
@@ -67,6 +74,12 @@ services:
     volumes:
       - "./config/nats-3/nats:/etc/nats:ro"
       - "nats-3-data:/var/tmp"
+      - type: bind
+        source: "./provided/tls.d/nats-3"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
@@ -96,14 +109,14 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-recommended.nats-3
     labels:
       lurus.component: nats
       lurus.host: nats-3
-      lurus.config: "b7175b7992ca03b4"
+      lurus.encryption: required
+      lurus.config: "d8dc45039e309841"
   nats-exporter-3:
     image: "natsio/prometheus-nats-exporter:0.20.3"
     user: "1000:1000"
@@ -127,10 +140,9 @@ services:
     ulimits:
       nofile: 1024
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-recommended.nats-exporter-3
     labels:
       lurus.component: nats
       lurus.host: nats-3
@@ -172,10 +184,9 @@ services:
     ulimits:
       nofile: 1024
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-recommended.node-exporter-nats-3
     labels:
       lurus.component: node-exporter
       lurus.host: nats-3

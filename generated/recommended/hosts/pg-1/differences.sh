@@ -89,6 +89,6 @@ find recommended/system -type f | sort | while IFS= read -r file; do
     cmp -s "$file" "$path" || grep -qsxF "$path" /opt/lurus/recommended.state/left-alone || echo "$path differs from the committed one"
 done
 
-said=$(timeout 60 docker compose -p lurus-recommended exec -T etcd-1 etcdctl --endpoints=http://10.0.1.10:2379,http://10.0.1.11:2379,http://10.0.1.12:2379 alarm list) ||
+said=$(timeout 60 docker compose -p lurus-recommended exec -T etcd-1 etcdctl --endpoints=https://10.0.1.10:2379,https://10.0.1.11:2379,https://10.0.1.12:2379 alarm list) ||
     said='etcd alarms cannot be compared'
 printf '%s\n' "$said" | sed -n '/./s/^/etcd: /p'

@@ -14,17 +14,24 @@ services:
       CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run cargo xtask secrets recommended}"
       CONSUL_HTTP_ADDR: "127.0.0.1:8500"
       GOMEMLIMIT: "181193931B"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
       - "./config/consul-agents-pg-3/agent:/etc/consul/agent:ro"
       - "./config/consul-agents-pg-3/on-pg-3:/etc/consul/on-pg-3:ro"
       - "consul-agents-pg-3-data:/consul/data"
+      - type: bind
+        source: "./provided/tls.d/consul-agents-pg-3"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
         - CMD
         - sh
         - "-c"
-        - "wget -q -T 3 -O - http://10.0.1.12:8500/v1/status/leader | grep -q :"
+        - "wget -q -T 3 -O - http://127.0.0.1:8500/v1/status/leader | grep -q :"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -42,26 +49,26 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-recommended.consul-agents-pg-3
     labels:
       lurus.component: consul
       lurus.host: pg-3
-      lurus.config: "8b73bc50961204cf"
+      lurus.encryption: required
+      lurus.config: "79ab2ff9659fbee8"
   etcd-3:
     image: "quay.io/coreos/etcd:v3.5.37"
     command:
       - etcd
       - "--name=etcd-3"
       - "--data-dir=/var/lib/etcd/data"
-      - "--listen-peer-urls=http://10.0.1.12:2380"
-      - "--initial-advertise-peer-urls=http://10.0.1.12:2380"
-      - "--listen-client-urls=http://10.0.1.12:2379"
-      - "--advertise-client-urls=http://10.0.1.12:2379"
+      - "--listen-peer-urls=https://10.0.1.12:2382"
+      - "--initial-advertise-peer-urls=https://10.0.1.12:2382"
+      - "--listen-client-urls=https://10.0.1.12:2379"
+      - "--advertise-client-urls=https://10.0.1.12:2379"
       - "--listen-metrics-urls=http://10.0.1.12:2381"
-      - "--initial-cluster=etcd-1=http://10.0.1.10:2380,etcd-2=http://10.0.1.11:2380,etcd-3=http://10.0.1.12:2380"
+      - "--initial-cluster=etcd-1=https://10.0.1.10:2382,etcd-2=https://10.0.1.11:2382,etcd-3=https://10.0.1.12:2382"
       - "--initial-cluster-state=new"
       - "--initial-cluster-token=recommended-etcd"
       - "--heartbeat-interval=100"
@@ -69,14 +76,32 @@ services:
       - "--auto-compaction-mode=periodic"
       - "--auto-compaction-retention=3600s"
       - "--quota-backend-bytes=2147483648"
+      - "--cert-file=/etc/cluster-tls/tls.crt"
+      - "--key-file=/etc/cluster-tls/tls.key"
+      - "--peer-cert-file=/etc/cluster-tls/tls.crt"
+      - "--peer-key-file=/etc/cluster-tls/tls.key"
+      - "--peer-trusted-ca-file=/etc/cluster-tls/ca.crt"
+      - "--peer-client-cert-auth"
+      - "--trusted-ca-file=/etc/cluster-tls/ca.crt"
+      - "--client-cert-auth"
+    environment:
+      ETCDCTL_CACERT: /etc/cluster-tls/ca.crt
+      ETCDCTL_CERT: /etc/cluster-tls/tls.crt
+      ETCDCTL_KEY: /etc/cluster-tls/tls.key
     volumes:
       - "etcd-3-data:/var/lib/etcd"
+      - type: bind
+        source: "./provided/tls.d/etcd-3"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
         - CMD
         - etcdctl
-        - "--endpoints=http://10.0.1.12:2379"
+        - "--endpoints=https://10.0.1.12:2379"
         - "--command-timeout=4s"
         - endpoint
         - health
@@ -95,13 +120,14 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-recommended.etcd-3
     labels:
       lurus.component: etcd
       lurus.host: pg-3
+      lurus.encryption: required
+      lurus.client-auth: certificate
   node-exporter-pg-3:
     image: "prom/node-exporter:v1.12.1"
     command:
@@ -140,10 +166,9 @@ services:
     ulimits:
       nofile: 1024
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-recommended.node-exporter-pg-3
     labels:
       lurus.component: node-exporter
       lurus.host: pg-3
@@ -162,12 +187,17 @@ services:
       - sh
       - /etc/pgbackrest/start.sh
       - sh
+      - /etc/patroni/tls.sh
+      - sh
       - /etc/patroni/start.sh
       - patroni
       - /etc/patroni/patroni.yml
     environment:
+      CURL_CA_BUNDLE: /etc/cluster-tls/ca.crt
       LINK_ADDRESS: "10.0.1.12"
       LINK_SECRET: "${BACKUPS_LINK:?run cargo xtask secrets recommended}"
+      PATRONI_ETCD3_CERT: /etc/cluster-tls/tls.crt
+      PATRONI_ETCD3_KEY: /etc/cluster-tls/tls.key
       PATRONI_REPLICATION_PASSWORD: "${PG_REPLICATION_PASSWORD:?run cargo xtask secrets recommended}"
       PATRONI_RESTAPI_PASSWORD: "${PG_REST_PASSWORD:?run cargo xtask secrets recommended}"
       PATRONI_REWIND_PASSWORD: "${PG_REWIND_PASSWORD:?run cargo xtask secrets recommended}"
@@ -184,13 +214,19 @@ services:
       - "./config/pg-3/pgbackrest:/mnt/config/etc/pgbackrest:ro"
       - "./lib/pgbackrest:/mnt/lib/etc/pgbackrest:ro"
       - "pg-3-data:/var/lib/postgresql/data"
+      - type: bind
+        source: "./provided/tls.d/pg-3"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
         - CMD
         - sh
         - "-c"
-        - "curl -fsS -o /dev/null --max-time 4 http://10.0.1.12:8008/liveness && ! find /var/lib/postgresql/data/pgdata/postmaster.pid -mmin +2 -exec sed -n 's/^starting.*/PostgreSQL is still starting up, and refuses every client/p' {} + 2>/dev/null | grep . >&2"
+        - "curl -fsS -o /dev/null --max-time 4 https://10.0.1.12:8008/liveness && ! find /var/lib/postgresql/data/pgdata/postmaster.pid -mmin +2 -exec sed -n 's/^starting.*/PostgreSQL is still starting up, and refuses every client/p' {} + 2>/dev/null | grep . >&2"
       interval: "45s"
       timeout: "5s"
       retries: 1
@@ -213,24 +249,30 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-recommended.pg-3
     labels:
       lurus.component: pg
       lurus.host: pg-3
-      lurus.config: "4f05dfd2c6dbedc4"
+      lurus.encryption: required
+      lurus.config: "e7c69e6a8518f121"
   pg-exporter-3:
     image: "quay.io/prometheuscommunity/postgres-exporter:v0.20.1"
     command:
       - "--web.listen-address=10.0.1.12:9187"
       - "--extend.query-path=/etc/postgres-exporter/queries.yml"
     environment:
-      DATA_SOURCE_NAME: "postgresql://monitor@10.0.1.12:5432/postgres?sslmode=disable"
+      DATA_SOURCE_NAME: "postgresql://monitor@10.0.1.12:5432/postgres?sslmode=verify-full&sslrootcert=/etc/cluster-tls/ca.crt"
       PGPASSWORD: "${PG_MONITOR_PASSWORD:?run cargo xtask secrets recommended}"
     volumes:
       - "./config/pg-exporter-3/postgres-exporter:/etc/postgres-exporter:ro"
+      - type: bind
+        source: "./provided/tls.d/pg-exporter-3"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
@@ -257,10 +299,9 @@ services:
     ulimits:
       nofile: 1024
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-recommended.pg-exporter-3
     labels:
       lurus.component: pg
       lurus.host: pg-3

@@ -89,6 +89,6 @@ find recommended/system -type f | sort | while IFS= read -r file; do
     cmp -s "$file" "$path" || grep -qsxF "$path" /opt/lurus/recommended.state/left-alone || echo "$path differs from the committed one"
 done
 
-said=$(timeout 60 docker compose -p lurus-recommended exec -T redis-1 env 'HOSTS=redis-1 redis-6 redis-2 redis-4 redis-3 redis-5' sh /etc/redis/compare.sh redis-1=10.0.1.31:7001,redis-4=10.0.1.36:7004 redis-2=10.0.1.32:7002,redis-5=10.0.1.34:7005 redis-3=10.0.1.33:7003,redis-6=10.0.1.35:7006) ||
+said=$(timeout 60 docker compose -p lurus-recommended exec -T redis-1 env 'HOSTS=redis-1 redis-6 redis-2 redis-4 redis-3 redis-5' sh /etc/redis/compare.sh redis-1=10.0.1.31:7501,redis-4=10.0.1.36:7504 redis-2=10.0.1.32:7502,redis-5=10.0.1.34:7505 redis-3=10.0.1.33:7503,redis-6=10.0.1.35:7506) ||
     said='Redis slots, roles, users and settings cannot be compared'
 printf '%s\n' "$said" | sed -n '/./s/^/redis: /p'

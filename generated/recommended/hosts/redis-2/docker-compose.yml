@@ -14,17 +14,24 @@ services:
       CONSUL_GOSSIP_KEY: "${CONSUL_GOSSIP_KEY:?run cargo xtask secrets recommended}"
       CONSUL_HTTP_ADDR: "127.0.0.1:8500"
       GOMEMLIMIT: "181193931B"
+      SSL_CERT_FILE: /etc/cluster-tls/ca.crt
     volumes:
       - "./config/consul-agents-redis-2/agent:/etc/consul/agent:ro"
       - "./config/consul-agents-redis-2/on-redis-2:/etc/consul/on-redis-2:ro"
       - "consul-agents-redis-2-data:/consul/data"
+      - type: bind
+        source: "./provided/tls.d/consul-agents-redis-2"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
         - CMD
         - sh
         - "-c"
-        - "wget -q -T 3 -O - http://10.0.1.32:8500/v1/status/leader | grep -q :"
+        - "wget -q -T 3 -O - http://127.0.0.1:8500/v1/status/leader | grep -q :"
       interval: "10s"
       timeout: "5s"
       retries: 3
@@ -42,14 +49,14 @@ services:
     ulimits:
       nofile: 16384
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-recommended.consul-agents-redis-2
     labels:
       lurus.component: consul
       lurus.host: redis-2
-      lurus.config: "3d768d608deb1747"
+      lurus.encryption: required
+      lurus.config: "62e165d35470284f"
   node-exporter-redis-2:
     image: "prom/node-exporter:v1.12.1"
     command:
@@ -88,10 +95,9 @@ services:
     ulimits:
       nofile: 1024
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-recommended.node-exporter-redis-2
     labels:
       lurus.component: node-exporter
       lurus.host: redis-2
@@ -107,14 +113,23 @@ services:
     volumes:
       - "./config/redis-2/redis:/etc/redis:ro"
       - "redis-2-data:/data"
+      - type: bind
+        source: "./provided/tls.d/redis-2"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     healthcheck:
       test:
         - CMD
         - redis-cli
+        - "--tls"
+        - "--cacert"
+        - /etc/cluster-tls/ca.crt
         - "-e"
         - "-p"
-        - "7002"
+        - "7502"
         - ping
       interval: "45s"
       timeout: "3s"
@@ -127,26 +142,34 @@ services:
     security_opt:
       - "no-new-privileges:true"
     stop_grace_period: "60s"
-    mem_limit: "6208m"
+    mem_limit: "6272m"
     ulimits:
       nofile: 10240
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-recommended.redis-2
     labels:
       lurus.component: redis
       lurus.host: redis-2
-      lurus.config: "bb935808bb758b7a"
+      lurus.encryption: required
+      lurus.config: "28566c332d84794a"
   redis-exporter-2:
     image: "oliver006/redis_exporter:v1.97.0-alpine"
     command:
       - "--web.listen-address=10.0.1.32:9121"
       - "--redis.user=metrics"
       - "--config-command=-"
+      - "--tls-ca-cert-file=/etc/cluster-tls/ca.crt"
     environment:
       REDIS_PASSWORD: none
+    volumes:
+      - type: bind
+        source: "./provided/tls.d/redis-exporter-2"
+        target: /etc/cluster-tls
+        read_only: true
+        bind:
+          create_host_path: false
     network_mode: host
     restart: unless-stopped
     read_only: true
@@ -159,10 +182,9 @@ services:
     ulimits:
       nofile: 1024
     logging:
-      driver: json-file
+      driver: journald
       options:
-        max-size: "50m"
-        max-file: "5"
+        tag: lurus-recommended.redis-exporter-2
     labels:
       lurus.component: redis
       lurus.host: redis-2

@@ -56,5 +56,5 @@ if (!seen[master]++) print key, master
 END { if (!key) print 1, "this member" }'\'' | while read -r key master; do
 reply=$(briefly "$@" -c del "client-probe:$key" </dev/null) || true
 [ "$reply" = 0 ] || fail "$master: $reply"
-done' sh redis-cli -p 7004 &
+done' sh redis-cli --tls --cacert /etc/cluster-tls/ca.crt -p 7504 &
 wait

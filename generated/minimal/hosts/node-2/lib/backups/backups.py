@@ -4,7 +4,7 @@
   serve                          receives WAL from PostgreSQL, and serves the backup metrics
   copy STORE                     makes a backup now
   try STORE                      runs a restore test: restores the newest backup beside the live store, reads it, and deletes it
-  list [STORE]                   lists the backups with their sizes, the recoverable range and the last restore test
+  list [STORE [json]]            lists the backups with their sizes, the recoverable range and the last restore test
   can-restore STORE TIME         checks that a restore would work, and says what it would lose; an empty TIME is the newest backup
           … --only               only finds the backup, for a restore that erases nothing
   moments [STORE]                lists the points in time that can be restored
@@ -68,6 +68,8 @@ def main(words):
         case ["list", *names] if len(names) < 2:
             for name in names or site["stores"]:
                 catalog.show(keepers, name, store_of(site, name))
+        case ["list", name, "json"]:
+            catalog.show_json(keepers, name, store_of(site, name))
         case ["can-restore", name, moment, *only] if only in ([], ["--only"]):
             catalog.can_restore(keepers, name, store_of(site, name), moment, erases=not only)
         case ["copy" | "try" as word, name]:

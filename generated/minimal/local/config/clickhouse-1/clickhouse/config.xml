@@ -5,8 +5,18 @@
         <console>1</console>
     </logger>
     <listen_host>0.0.0.0</listen_host>
-    <http_port>8123</http_port>
-    <tcp_port>9000</tcp_port>
+    <https_port>8443</https_port>
+    <tcp_port_secure>9440</tcp_port_secure>
+    <openSSL>
+        <server>
+            <certificateFile>/etc/cluster-tls/tls.crt</certificateFile>
+            <privateKeyFile>/etc/cluster-tls/tls.key</privateKeyFile>
+            <!-- Clients log in with passwords. -->
+            <verificationMode>none</verificationMode>
+            <loadDefaultCAFile>false</loadDefaultCAFile>
+            <disableProtocols>sslv2,sslv3,tlsv1,tlsv1_1</disableProtocols>
+        </server>
+    </openSSL>
     <path>/var/tmp/clickhouse/</path>
     <tmp_path>/var/tmp/clickhouse/tmp/</tmp_path>
     <user_files_path>/var/tmp/clickhouse/user_files/</user_files_path>

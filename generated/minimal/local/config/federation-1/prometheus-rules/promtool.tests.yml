@@ -20,7 +20,7 @@ tests:
             exp_annotations:
               summary: "federation from a is failing"
               description: "The Prometheus server a on h is not responding. If no other server of that Prometheus is left, no other alerts are sent."
-              runbook_url: "book/local/README.md#federationsourcedown"
+              runbook_url: "book/local/components/federation.md#source-down"
   - name: "federation: FederationSourceDown is silent"
     interval: "1m"
     input_series:

@@ -3,7 +3,7 @@
 volume=/var/lib/postgresql/data
 data=$volume/pgdata
 # Where Patroni answers; empty without it.
-rest=http://pg-2:8008
+rest=https://pg-2:8008
 # For the watchdog, in seconds. It follows from the claimed failover time.
 probe_timeout=3
 # Whether commits wait for a standby even when none is left, and the settings to which `keep_synchronous` returns.
@@ -26,6 +26,11 @@ provider USER_PROVIDER_PASSWORD
 unseen='-c synchronous_commit=local -c default_transaction_read_only=off -c lock_timeout=30s -c client_min_messages=warning
   -c password_encryption=scram-sha-256 -c track_activities=off -c log_statement=none -c log_min_duration_statement=-1
   -c standard_conforming_strings=on -c log_min_error_statement=panic -c pg_stat_statements.track=none'
+
+# Not for the server itself, which may connect to others with other certificates.
+psql() {
+  PGSSLMODE=verify-full PGSSLROOTCERT=/etc/cluster-tls/ca.crt command psql "$@"
+}
 
 sql() {
   PGOPTIONS=$unseen psql --no-psqlrc --quiet --no-password --tuples-only --no-align --dbname=postgres "$@"

@@ -114,6 +114,10 @@ SELECT 9, is_recorded AND is_plain, format('role %s %s', name, said), statement
 FROM unwanted WHERE is_recorded AND is_plain OR name IN (SELECT name FROM role)
 ) AS attributes
 UNION ALL
+-- Its view shows all databases. In one of an application, schema dumps and migration tools would find it.
+SELECT 3, true, NULL, 'CREATE EXTENSION IF NOT EXISTS pg_stat_statements'
+WHERE current_setting('shared_preload_libraries') ~ 'pg_stat_statements' AND 'pg_stat_statements' NOT IN (SELECT extname FROM pg_extension)
+UNION ALL
 SELECT 3, true, format('database %s is not there', name),
   concat(format('CREATE DATABASE %I OWNER %I', name, owner), ' TEMPLATE template0 LOCALE ''C'' ENCODING ' || quote_literal(encoded))
 FROM base WHERE datname IS NULL AND elsewhere IS NOT TRUE

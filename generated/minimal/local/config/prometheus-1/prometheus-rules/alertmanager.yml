@@ -12,7 +12,7 @@ groups:
         annotations:
           summary: "Alertmanager {{ $labels.instance }} is down"
           description: "The other members still send notifications; without any member, none are sent. Check its log{{ with $labels.host }} on {{ . }}{{ end }}: it does not start with an invalid configuration."
-          runbook_url: "book/local/README.md#alertmanagerdown"
+          runbook_url: "book/local/components/alertmanager.md#member-fails"
       - alert: AlertmanagerConfigReloadFailed
         expr: "alertmanager_config_last_reload_successful{job=\"alertmanager\"} == 0"
         for: "5m"
@@ -21,7 +21,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} still uses its old configuration"
           description: "It rejected the new configuration file, so new receivers get no notifications. Its log names the line."
-          runbook_url: "book/local/README.md#alertmanagerconfigreloadfailed"
+          runbook_url: "book/local/components/alertmanager.md#rejected"
       - alert: AlertmanagerNotificationsFailing
         expr: "sum by (job, integration) (rate(alertmanager_notifications_failed_total{job=\"alertmanager\"}[5m])) > 0"
         for: "5m"
@@ -30,7 +30,7 @@ groups:
         annotations:
           summary: "notifications through {{ $labels.integration }} fail"
           description: "A receiver rejects notifications, or is unreachable. The log of each member says why: most often an expired token or password. Until this is fixed, watch the alerts in the Alertmanager web UI."
-          runbook_url: "book/local/README.md#alertmanagernotificationsfailing"
+          runbook_url: "book/local/components/alertmanager.md#not-sent"
       - alert: AlertmanagerClusterSplit
         expr: "alertmanager_cluster_members{job=\"alertmanager\"} < 3"
         for: "10m"
@@ -39,3 +39,4 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not see all Alertmanager members"
           description: "Members that do not see each other send notifications twice. Check that all members run, and that TCP and UDP pass between their cluster ports."
+          runbook_url: "book/local/components/alertmanager.md#members"

@@ -10,7 +10,7 @@ groups:
         annotations:
           summary: "Service instance {{ $labels.instance }} is down"
           description: "The other instances of log keep serving. Check the instance's logs. It restarts automatically if its process exits."
-          runbook_url: "book/local/README.md#serviceinstancedown"
+          runbook_url: "book/local/components/log.md#instance-lost"
       - alert: LogJobAbsent
         expr: "absent(up{job=\"log\"})"
         for: "5m"
@@ -19,4 +19,4 @@ groups:
         annotations:
           summary: "Metrics for log are not being scraped"
           description: "Until this is fixed, no other alert about log can fire. Compare the running scrape jobs with the generated configuration."
-          runbook_url: "book/local/README.md#logjobabsent"
+          runbook_url: "book/local/components/log.md#not-scraped"

@@ -14,7 +14,7 @@ groups:
         annotations:
           summary: "host {{ $labels.host }} is not reporting metrics"
           description: "The host is down or cut off, or its node exporter has failed. Other alerts about it are not sent meanwhile. `cargo xtask status` shows what still serves."
-          runbook_url: "book/local/README.md#hostdown"
+          runbook_url: "book/local/components/node-exporter.md#host-down"
       - alert: HostDiskExhausted
         expr: "node_filesystem_avail_bytes{job=\"node-exporter\"} < 536870912 and node_filesystem_avail_bytes{job=\"node-exporter\"} / node_filesystem_size_bytes{job=\"node-exporter\"} < 0.03 and node_filesystem_readonly{job=\"node-exporter\"} == 0"
         for: "0ms"
@@ -23,7 +23,7 @@ groups:
         annotations:
           summary: "{{ $labels.mountpoint }} on {{ $labels.host }} is full"
           description: "Stores there refuse writes or stop. Other alerts about this host are not sent meanwhile."
-          runbook_url: "book/local/README.md#hostdiskexhausted"
+          runbook_url: "book/local/components/node-exporter.md#disk-full"
       - alert: HostDiskFull
         expr: "node_filesystem_avail_bytes{job=\"node-exporter\"} / node_filesystem_size_bytes{job=\"node-exporter\"} < 0.1 and node_filesystem_readonly{job=\"node-exporter\"} == 0"
         for: "10m"
@@ -32,8 +32,8 @@ groups:
         annotations:
           summary: "{{ $labels.mountpoint }} on {{ $labels.host }} has less than 10 % free disk space"
           description: "A full disk stops databases and message queues at once. Find what is growing with `du -xh -d 2 {{ $labels.mountpoint }}`: logs, unused images, WAL retained for a replica that is gone."
-          runbook_url: "book/local/README.md#hostdiskfull"
-      - alert: HostDiskFillsInADay
+          runbook_url: "book/local/components/node-exporter.md#disk-full"
+      - alert: HostDiskFillingUp
         expr: "predict_linear(node_filesystem_avail_bytes{job=\"node-exporter\"}[6h], 86400) < 0 and node_filesystem_avail_bytes{job=\"node-exporter\"} / node_filesystem_size_bytes{job=\"node-exporter\"} < 0.4"
         for: "1h"
         labels:
@@ -41,6 +41,7 @@ groups:
         annotations:
           summary: "{{ $labels.mountpoint }} on {{ $labels.host }} will be full within a day at this rate"
           description: "Find what is growing with `du -xh -d 2 {{ $labels.mountpoint }}` before it is urgent."
+          runbook_url: "book/local/components/node-exporter.md#disk-full"
       - alert: HostInodesLow
         expr: "node_filesystem_files_free{job=\"node-exporter\"} / (node_filesystem_files{job=\"node-exporter\"} > 0) < 0.1"
         for: "10m"
@@ -49,6 +50,7 @@ groups:
         annotations:
           summary: "{{ $labels.mountpoint }} on {{ $labels.host }} is running out of inodes"
           description: "Look for a folder with very many small files: `find {{ $labels.mountpoint }} -xdev -type d -size +1M`."
+          runbook_url: "book/local/components/node-exporter.md#inodes"
       - alert: HostDiskReadonly
         expr: "min by (job, instance, host, device) (node_filesystem_readonly{job=\"node-exporter\",fstype=~\"ext4|xfs|btrfs\"}) == 1"
         for: "1m"
@@ -57,7 +59,7 @@ groups:
         annotations:
           summary: "{{ $labels.device }} on {{ $labels.host }} is read-only"
           description: "The kernel remounted it read-only after disk errors: see `dmesg`. Move the programs to another host, then check or replace the disk."
-          runbook_url: "book/local/README.md#hostdiskreadonly"
+          runbook_url: "book/local/components/node-exporter.md#disk-readonly"
       - alert: HostMemoryLow
         expr: "node_memory_MemAvailable_bytes{job=\"node-exporter\"} / node_memory_MemTotal_bytes{job=\"node-exporter\"} < 0.1"
         for: "10m"
@@ -66,6 +68,7 @@ groups:
         annotations:
           summary: "{{ $labels.host }} has less than 10 % of its memory available"
           description: "The OOM killer kills processes when memory runs out. Compare each member's usage with its limit. The cause may also be a process outside the cluster."
+          runbook_url: "book/local/components/node-exporter.md#memory"
       - alert: HostCpuBusy
         expr: "1 - avg by (job, instance, host) (rate(node_cpu_seconds_total{job=\"node-exporter\",mode=\"idle\"}[5m])) > 0.9"
         for: "15m"
@@ -74,7 +77,8 @@ groups:
         annotations:
           summary: "CPU usage on {{ $labels.host }} has been above 90 % for 15 minutes"
           description: "Elections and health checks are delayed, and healthy members are treated as failed. Find the busy processes with `top`."
-      - alert: HostKilledForMemory
+          runbook_url: "book/local/components/node-exporter.md#cpu"
+      - alert: HostOomKill
         expr: "increase(node_vmstat_oom_kill{job=\"node-exporter\"}[10m]) > 0"
         for: "1m"
         labels:
@@ -82,6 +86,7 @@ groups:
         annotations:
           summary: "the OOM killer killed a process on {{ $labels.host }}"
           description: "`dmesg` says which one. A container that reached its limit restarts automatically. Raise the limit, or find out what uses the memory."
+          runbook_url: "book/local/components/node-exporter.md#memory"
       - alert: HostClockUnsynchronised
         expr: "min_over_time(node_timex_sync_status{job=\"node-exporter\"}[5m]) == 0"
         for: "10m"
@@ -90,6 +95,7 @@ groups:
         annotations:
           summary: "the clock of {{ $labels.host }} is not synchronised"
           description: "Certificates, leases and the order of log lines depend on it. Check the time service: `timedatectl`, `chronyc tracking`."
+          runbook_url: "book/local/components/node-exporter.md#clock"
       - alert: HostClockSkew
         expr: "abs(node_timex_offset_seconds{job=\"node-exporter\"}) > 0.05"
         for: "10m"
@@ -98,7 +104,8 @@ groups:
         annotations:
           summary: "the clock of {{ $labels.host }} is off by more than 50 ms"
           description: "Check its time service with `chronyc sources`. It may be synchronised to a server whose time is wrong."
-      - alert: HostConnectionsTracked
+          runbook_url: "book/local/components/node-exporter.md#clock"
+      - alert: HostConntrackNearLimit
         expr: "node_nf_conntrack_entries{job=\"node-exporter\"} / node_nf_conntrack_entries_limit{job=\"node-exporter\"} > 0.8"
         for: "5m"
         labels:
@@ -106,6 +113,7 @@ groups:
         annotations:
           summary: "the conntrack table on {{ $labels.host }} is almost full"
           description: "New connections are dropped silently when the table is full. Raise `net.netfilter.nf_conntrack_max`, or find the program that opens so many: `conntrack -L | awk '{print $5}' | sort | uniq -c | sort -rn | head`."
+          runbook_url: "book/local/components/node-exporter.md#conntrack"
       - alert: HostRaidDegraded
         expr: "max by (job, host, device) (node_md_disks_required{job=\"node-exporter\"}) > max by (job, host, device) (node_md_disks{job=\"node-exporter\",state=\"active\"})"
         for: "5m"
@@ -114,3 +122,4 @@ groups:
         annotations:
           summary: "RAID {{ $labels.device }} on {{ $labels.host }} is degraded"
           description: "The next disk that fails may take its data. `cat /proc/mdstat` on the host shows which one is missing."
+          runbook_url: "book/local/components/node-exporter.md#raid"

@@ -14,7 +14,7 @@ groups:
         annotations:
           summary: "Patroni {{ $labels.instance }} is down"
           description: "PostgreSQL may still run there without it. If it was the primary, another member has taken over or is about to. Check its log{{ with $labels.host }} on {{ . }}{{ end }}."
-          runbook_url: "book/local/README.md#patronidown"
+          runbook_url: "book/local/components/pg.md#member-down"
       - alert: PatroniNoLeader
         expr: "sum by (job, scope) (patroni_primary{job=\"pg\"}) + sum by (job, scope) (patroni_standby_leader{job=\"pg\"}) < 1 unless max by (job, scope) (patroni_postgres_streaming{job=\"pg\"}) == 1"
         for: "1m"
@@ -23,7 +23,7 @@ groups:
         annotations:
           summary: "PostgreSQL {{ $labels.scope }} has no primary"
           description: "All writes fail. Check whether etcd has quorum, and run `patronictl list`."
-          runbook_url: "book/local/README.md#patroninoleader"
+          runbook_url: "book/local/components/pg.md#primary-fails"
       - alert: PatroniTwoLeaders
         expr: "sum by (job, scope) (patroni_primary{job=\"pg\"}) > 1"
         for: "1m"
@@ -32,7 +32,7 @@ groups:
         annotations:
           summary: "PostgreSQL {{ $labels.scope }} has two primaries (split brain)"
           description: "One of them is isolated. `patronictl list` on a member that reaches etcd names the right one; stop the other."
-          runbook_url: "book/local/README.md#patronitwoleaders"
+          runbook_url: "book/local/components/pg.md#two-primaries"
       - alert: PatroniPostgresDown
         expr: "patroni_postgres_running{job=\"pg\"} == 0"
         for: "15m"
@@ -41,7 +41,7 @@ groups:
         annotations:
           summary: "PostgreSQL is not running on {{ $labels.instance }}"
           description: "Patroni is still cloning the primary, or cannot start PostgreSQL: its log says which. To reinitialize a damaged member, use `patronictl reinit`."
-          runbook_url: "book/local/README.md#patronipostgresdown"
+          runbook_url: "book/local/components/pg.md#member-down"
       - alert: PatroniReplicaNotStreaming
         expr: "patroni_replica{job=\"pg\"} == 1 and on (job, instance) patroni_postgres_streaming{job=\"pg\"} == 0"
         for: "5m"
@@ -50,6 +50,7 @@ groups:
         annotations:
           summary: "replica {{ $labels.instance }} is not streaming from the primary"
           description: "It falls behind, and the primary retains only a limited amount of WAL. Check its log: if WAL that it needs has been removed, and it restores none from an archive, reinitialize it with `patronictl reinit`."
+          runbook_url: "book/local/components/pg.md#replica-lags"
       - alert: PatroniReplicaLagBytes
         expr: "max by (job, scope) (patroni_xlog_location{job=\"pg\"}) - on (job, scope) group_right () (patroni_xlog_replayed_location{job=\"pg\"} and patroni_replica{job=\"pg\"} == 1) > 67108864"
         for: "5m"
@@ -58,6 +59,7 @@ groups:
         annotations:
           summary: "replication lag of {{ $labels.instance }} is above 64 MiB"
           description: "Reads from it are stale, and it cannot be promoted. Check its disk, and look for long-running queries."
+          runbook_url: "book/local/components/pg.md#replica-lags"
       - alert: PatroniDcsStale
         expr: "time() - patroni_dcs_last_seen{job=\"pg\"} > 60"
         for: "1m"
@@ -66,7 +68,7 @@ groups:
         annotations:
           summary: "Patroni {{ $labels.instance }} has not reached etcd for a minute"
           description: "The primary usually keeps running while it reaches all members. There is no failover, and a demoted primary returns only with etcd. Check etcd and the network to it."
-          runbook_url: "book/local/README.md#patronidcsstale"
+          runbook_url: "book/local/components/pg.md#store-unreachable"
       - alert: PatroniFailsafeActive
         expr: "max by (job, scope) (patroni_failsafe_mode_is_active{job=\"pg\"}) == 1"
         for: "1m"
@@ -75,7 +77,7 @@ groups:
         annotations:
           summary: "PostgreSQL {{ $labels.scope }} runs without etcd"
           description: "Failsafe mode is active: writes stop if any member fails. Recover etcd; restart nothing else."
-          runbook_url: "book/local/README.md#patronifailsafeactive"
+          runbook_url: "book/local/components/pg.md#store-unreachable"
       - alert: PatroniPaused
         expr: "max by (job, scope) (patroni_is_paused{job=\"pg\"}) == 1"
         for: "30m"
@@ -84,6 +86,7 @@ groups:
         annotations:
           summary: "automatic failover of PostgreSQL {{ $labels.scope }} is paused"
           description: "It was probably paused for maintenance. `patronictl resume` turns it on again."
+          runbook_url: "book/local/components/pg.md#paused"
       - alert: PatroniPendingRestart
         expr: "patroni_pending_restart{job=\"pg\"} == 1"
         for: "30m"
@@ -92,6 +95,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has settings that need a restart"
           description: "Run `patronictl restart`, replicas first."
+          runbook_url: "book/local/components/pg.md#pending-restart"
       - alert: PatroniFailover
         expr: "max by (job, scope, name) (patroni_primary{job=\"pg\"} + patroni_standby_leader{job=\"pg\"}) > 0 and on (job, scope) changes((patroni_postgres_timeline{job=\"pg\"} > 0)[10m:]) > 0"
         for: "1m"
@@ -100,6 +104,7 @@ groups:
         annotations:
           summary: "PostgreSQL {{ $labels.scope }} has a new primary, {{ $labels.name }}"
           description: "If this was not a planned switchover, find out why the old primary failed."
+          runbook_url: "book/local/components/pg.md#primary-fails"
       - alert: PatroniNoSyncStandby
         expr: "sum by (job, scope) (patroni_sync_standby{job=\"pg\"}) < 1 unless sum by (job, scope) (patroni_quorum_standby{job=\"pg\"}) > 0"
         for: "10m"
@@ -108,6 +113,7 @@ groups:
         annotations:
           summary: "PostgreSQL {{ $labels.scope }} has no synchronous standby"
           description: "In strict mode, commits wait for one. Otherwise they are lost if the primary fails now. Find the replica that is down or lagging."
+          runbook_url: "book/local/components/pg.md#replica-lags"
   - name: pg-exporter
     rules:
       - record: "job:pg_stat_activity_count:sum"
@@ -122,7 +128,7 @@ groups:
         annotations:
           summary: "PostgreSQL {{ $labels.instance }} has corrupt pages"
           description: "Queries that read them fail, and its disk may be failing. Follow \"A member has corrupt pages\" in the runbook."
-          runbook_url: "book/local/README.md#postgrescorrupt"
+          runbook_url: "book/local/components/pg.md#corrupt"
       - alert: PostgresWraparound
         expr: "max by (job, datname, counter) (pg_wraparound_age{job=\"pg-exporter\"}) > 1200000000"
         for: "10m"
@@ -131,7 +137,7 @@ groups:
         annotations:
           summary: "database {{ $labels.datname }} is more than halfway to {{ $labels.counter }} ID wraparound"
           description: "Vacuum is blocked or too slow, and writes fail at an age of 2.1 billion. Follow \"Transaction IDs are running out\" in the runbook."
-          runbook_url: "book/local/README.md#postgreswraparound"
+          runbook_url: "book/local/components/pg.md#wraparound"
       - alert: PostgresLockWait
         expr: "max by (job, instance, datname) (pg_lock_wait_seconds{job=\"pg-exporter\"}) > 30"
         for: "1m"
@@ -140,6 +146,7 @@ groups:
         annotations:
           summary: "queries in database {{ $labels.datname }} have been waiting for locks for over a minute"
           description: "Requests that need the same table or rows hang, and use up connections. `cargo xtask queries` names the blocking session."
+          runbook_url: "book/local/components/pg.md#lock-waits"
       - alert: PostgresExporterDown
         expr: "up{job=\"pg-exporter\"} == 0"
         for: "2m"
@@ -148,6 +155,7 @@ groups:
         annotations:
           summary: "PostgreSQL {{ $labels.instance }} has no metrics"
           description: "The exporter{{ with $labels.host }} on {{ . }}{{ end }} does not respond. Connection exhaustion or replication lag would go unnoticed. Check its log."
+          runbook_url: "book/local/components/pg.md#exporter-down"
       - alert: PostgresDown
         expr: "pg_up{job=\"pg-exporter\"} == 0"
         for: "5m"
@@ -156,7 +164,7 @@ groups:
         annotations:
           summary: "PostgreSQL {{ $labels.instance }} refuses connections"
           description: "It is down, all of its connections are in use, or it is a replica that is being rebuilt. While the primary is down, all writes fail. Check its log."
-          runbook_url: "book/local/README.md#postgresdown"
+          runbook_url: "book/local/components/pg.md#no-connections"
       - alert: PostgresReplicationLag
         expr: "(pg_replication_lag_seconds{job=\"pg-exporter\"} > 30) and on (job, instance) (pg_replication_is_replica{job=\"pg-exporter\"} == 1)"
         for: "5m"
@@ -165,6 +173,7 @@ groups:
         annotations:
           summary: "replica {{ $labels.instance }} is more than 30 s behind"
           description: "Reads from it are stale, and it is a poor failover candidate. Check its disk, and look for long queries on it."
+          runbook_url: "book/local/components/pg.md#replica-lags"
       - alert: PostgresConnectionsHigh
         expr: "sum by (job, instance) (pg_stat_activity_count{job=\"pg-exporter\"}) / min by (job, instance) (pg_settings_max_connections{job=\"pg-exporter\"}) > 0.85"
         for: "5m"
@@ -173,6 +182,7 @@ groups:
         annotations:
           summary: "PostgreSQL {{ $labels.instance }} is close to max_connections"
           description: "At the limit, new connections are refused. Look for idle transactions and pools that are too large before raising `.max_connections(…)`."
+          runbook_url: "book/local/components/pg.md#no-connections"
       - alert: PostgresDeadlocks
         expr: "sum by (job, instance, datname) (increase(pg_stat_database_deadlocks{job=\"pg-exporter\"}[10m])) > 5"
         for: "1m"
@@ -181,6 +191,7 @@ groups:
         annotations:
           summary: "database {{ $labels.datname }} has frequent deadlocks"
           description: "Some transactions were rolled back. The server log shows the statements: they lock the same rows in a different order."
+          runbook_url: "book/local/components/pg.md#deadlocks"
       - alert: PostgresLongTransaction
         expr: "max by (job, instance, datname) (pg_stat_activity_max_tx_duration{job=\"pg-exporter\",state=~\"active|idle in transaction.*\"}) > 1800"
         for: "5m"
@@ -189,6 +200,7 @@ groups:
         annotations:
           summary: "a transaction in database {{ $labels.datname }} has been open for half an hour"
           description: "It blocks vacuum, so tables bloat. `pg_stat_activity` shows its client; `pg_terminate_backend` ends it."
+          runbook_url: "book/local/components/pg.md#long-transaction"
       - alert: PostgresSlotRetainsWal
         expr: "max by (job, instance, slot_name) (pg_replication_slots_pg_wal_lsn_diff{job=\"pg-exporter\"}) > on (job, instance) group_left () 0.75 * max by (job, instance) (pg_settings_max_slot_wal_keep_size_bytes{job=\"pg-exporter\"} >= 0 or pg_settings_max_slot_wal_keep_size_bytes{job=\"pg-exporter\"} * 0 + 4294967296)"
         for: "10m"
@@ -197,7 +209,7 @@ groups:
         annotations:
           summary: "PostgreSQL {{ $labels.instance }} retains much WAL for replication slot {{ $labels.slot_name }}"
           description: "The slot's standby or other consumer is down or too slow. At `max_slot_wal_keep_size`, the slot is invalidated. A standby then needs the WAL archive, and any other consumer a new copy. Start it, or drop the slot if it is no longer needed."
-          runbook_url: "book/local/README.md#postgresslotretainswal"
+          runbook_url: "book/local/components/pg.md#slot"
       - alert: PostgresDiskFull
         expr: "max by (job, instance) (pg_settings_default_transaction_read_only{job=\"pg-exporter\"}) == 1"
         for: "1m"
@@ -206,8 +218,8 @@ groups:
         annotations:
           summary: "PostgreSQL {{ $labels.instance }} refuses writes, because its disk is nearly full"
           description: "Patroni switches over if a replica has space. Free space on this member before the others fill up too: follow \"The disk of a member is full\" in the runbook."
-          runbook_url: "book/local/README.md#postgresdiskfull"
-      - alert: PostgresDiffers
+          runbook_url: "book/local/components/pg.md#disk-full"
+      - alert: PostgresConfigDrift
         expr: "max by (job, instance, what) (described_differences{job=\"pg-exporter\"}) == 1"
         for: "15m"
         labels:
@@ -215,3 +227,4 @@ groups:
         annotations:
           summary: "PostgreSQL {{ $labels.instance }} has drifted from the description: {{ $labels.what }}"
           description: "Somebody changed it by hand, or the description no longer has it. No role or database is dropped automatically: `cargo xtask status` shows the command that fixes the drift. Or update the description to match."
+          runbook_url: "book/local/components/pg.md#drift"

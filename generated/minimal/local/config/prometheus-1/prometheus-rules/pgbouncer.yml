@@ -14,7 +14,7 @@ groups:
         annotations:
           summary: "PgBouncer {{ $labels.instance }} is down"
           description: "Applications that use it cannot reach the database. Check whether it runs, and read its log."
-          runbook_url: "book/local/README.md#pgbouncerdown"
+          runbook_url: "book/local/components/pgbouncer.md#instance-fails"
       - alert: PgBouncerClientsWaiting
         expr: "sum by (job, instance, database) (pgbouncer_pools_client_waiting_connections{job=\"pgbouncer\"}) > 10"
         for: "2m"
@@ -23,6 +23,7 @@ groups:
         annotations:
           summary: "more than ten clients of {{ $labels.database }} wait for a connection at {{ $labels.instance }}"
           description: "Transactions are too slow or too many for the pool. Look for long transactions; a larger pool needs room in max_connections."
+          runbook_url: "book/local/components/pgbouncer.md#clients-wait"
       - alert: PgBouncerMaxWait
         expr: "max by (job, instance, database) (pgbouncer_pools_client_maxwait_seconds{job=\"pgbouncer\"}) > 5"
         for: "2m"
@@ -31,7 +32,7 @@ groups:
         annotations:
           summary: "clients of {{ $labels.database }} wait more than 5 seconds for a connection at {{ $labels.instance }}"
           description: "Either the server refuses connections, as in a stuck failover, or every pooled connection is held by a long transaction."
-          runbook_url: "book/local/README.md#pgbouncermaxwait"
+          runbook_url: "book/local/components/pgbouncer.md#clients-wait"
       - alert: PgBouncerClientLimit
         expr: "pgbouncer_used_clients{job=\"pgbouncer\"} / pgbouncer_config_max_client_connections{job=\"pgbouncer\"} > 0.9"
         for: "5m"
@@ -40,3 +41,4 @@ groups:
         annotations:
           summary: "PgBouncer {{ $labels.instance }} is near its client limit"
           description: "Clients beyond the limit are refused. Check which application opens them, and raise max_clients if they are intended."
+          runbook_url: "book/local/components/pgbouncer.md#clients-wait"

@@ -22,7 +22,7 @@ groups:
         annotations:
           summary: "Redis {{ $labels.instance }} rejects writes"
           description: "It has reached `.max_memory(…)` and can evict nothing, or it cannot write to its disk. `redis-cli info errorstats` counts the first as `OOM`, and the second as `MISCONF`."
-          runbook_url: "book/local/README.md#redisrejectswrites"
+          runbook_url: "book/local/components/redis.md#refused"
       - alert: RedisExporterDown
         expr: "up{job=\"redis\"} == 0"
         for: "2m"
@@ -31,6 +31,7 @@ groups:
         annotations:
           summary: "Redis {{ $labels.instance }} is not monitored"
           description: "The exporter{{ with $labels.host }} on {{ . }}{{ end }} is down, so a failure of this member would go unnoticed. Check the exporter's log."
+          runbook_url: "book/local/components/redis.md#exporter-down"
       - alert: RedisMemoryHigh
         expr: "redis_memory_used_bytes{job=\"redis\"} / (redis_memory_max_bytes{job=\"redis\"} > 0) > 0.9"
         for: "5m"
@@ -39,6 +40,7 @@ groups:
         annotations:
           summary: "Redis {{ $labels.instance }} uses more than 90% of its memory"
           description: "At the limit, it rejects writes or evicts keys, depending on its policy. Find the largest keys with `redis-cli --bigkeys`, or raise `.max_memory(…)`."
+          runbook_url: "book/local/components/redis.md#refused"
       - alert: RedisRejectedConnections
         expr: "increase(redis_rejected_connections_total{job=\"redis\"}[5m]) > 0"
         for: "1m"
@@ -47,7 +49,7 @@ groups:
         annotations:
           summary: "Redis {{ $labels.instance }} rejects client connections"
           description: "It has reached `maxclients`. `redis-cli client list` shows the connected clients; look for connection pools without a limit."
-          runbook_url: "book/local/README.md#redisrejectedconnections"
+          runbook_url: "book/local/components/redis.md#refused"
       - alert: RedisPersistenceFailing
         expr: "redis_rdb_last_bgsave_status{job=\"redis\"} == 0 or redis_aof_last_write_status{job=\"redis\"} == 0"
         for: "5m"
@@ -56,6 +58,7 @@ groups:
         annotations:
           summary: "Redis {{ $labels.instance }} cannot write its data to disk"
           description: "A restart would lose the unsaved data. Check the free space on its volume, and its log."
+          runbook_url: "book/local/components/redis.md#refused"
       - alert: RedisDown
         expr: "redis_up{job=\"redis\"} == 0"
         for: "1m"
@@ -64,7 +67,7 @@ groups:
         annotations:
           summary: "Redis {{ $labels.instance }} is down"
           description: "If it was a master, a replica has been promoted. Check its log{{ with $labels.host }} on {{ . }}{{ end }}; when it restarts, it replicates the new master, and then fails back automatically."
-          runbook_url: "book/local/README.md#redisdown"
+          runbook_url: "book/local/components/redis.md#master-fails"
       - alert: RedisClusterDown
         expr: "redis_cluster_state{job=\"redis\"} == 0"
         for: "1m"
@@ -73,7 +76,7 @@ groups:
         annotations:
           summary: "the Redis Cluster is down, according to {{ $labels.instance }}"
           description: "A shard has no master, or this member sees no majority of masters. `redis-cli --cluster check` shows which slots are not covered; start a node of that shard."
-          runbook_url: "book/local/README.md#redisclusterdown"
+          runbook_url: "book/local/components/redis.md#shard-lost"
       - alert: RedisClusterSlotsLost
         expr: "redis_cluster_slots_ok{job=\"redis\"} < 16384"
         for: "1m"
@@ -82,7 +85,7 @@ groups:
         annotations:
           summary: "some Redis Cluster slots have no master, according to {{ $labels.instance }}"
           description: "Commands on their keys fail. `redis-cli --cluster check` shows the shard; start one of its nodes."
-          runbook_url: "book/local/README.md#redisclusterslotslost"
+          runbook_url: "book/local/components/redis.md#shard-lost"
       - alert: RedisClusterNodesMissing
         expr: "redis_cluster_known_nodes{job=\"redis\"} < 6"
         for: "5m"
@@ -91,6 +94,7 @@ groups:
         annotations:
           summary: "Redis {{ $labels.instance }} does not know all members of its cluster"
           description: "A member was removed, or has never joined. Rerun the task that forms the cluster to add it."
+          runbook_url: "book/local/components/redis.md#volume-lost"
       - alert: RedisReplicaLinkDown
         expr: "min by (job, instance, host) (redis_master_link_up{job=\"redis\"}) == 0"
         for: "2m"
@@ -99,7 +103,8 @@ groups:
         annotations:
           summary: "Redis replica {{ $labels.instance }} has lost the link to its master"
           description: "Replication lag is growing, and a replica with stale data cannot be promoted. Check the network between the two, and both logs: they also show whether the replication buffer overflows."
-      - alert: RedisMastersTogether
+          runbook_url: "book/local/components/redis.md#replica-fails"
+      - alert: RedisMastersColocated
         expr: "count by (job, host) (redis_instance_info{job=\"redis\",host!=\"\",role=\"master\"}) > 1"
         for: "10m"
         labels:
@@ -107,6 +112,7 @@ groups:
         annotations:
           summary: "host {{ $labels.host }} runs more than one Redis master"
           description: "All keys are served, but a failure of this host would take down several masters at once. Without a majority of masters there is no failover. Start the members that are down; they fail back automatically."
+          runbook_url: "book/local/components/redis.md#fail-back-1"
       - alert: RedisMasterWithoutReplica
         expr: "redis_connected_slaves{job=\"redis\"} == 0 and on (job, instance) redis_instance_info{job=\"redis\",role=\"master\"} == 1"
         for: "5m"
@@ -115,3 +121,4 @@ groups:
         annotations:
           summary: "Redis master {{ $labels.instance }} has no replica"
           description: "If it fails now, there is no failover. Find out which member should replicate it, and why it does not."
+          runbook_url: "book/local/components/redis.md#replica-fails"

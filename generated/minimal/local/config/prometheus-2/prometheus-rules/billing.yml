@@ -10,7 +10,7 @@ groups:
         annotations:
           summary: "Service instance {{ $labels.instance }} is down"
           description: "The other instances of billing keep serving. Check the instance's logs. It restarts automatically if its process exits."
-          runbook_url: "book/local/README.md#serviceinstancedown"
+          runbook_url: "book/local/components/billing.md#instance-lost"
       - alert: BillingJobAbsent
         expr: "absent(up{job=\"billing\"})"
         for: "5m"
@@ -19,4 +19,4 @@ groups:
         annotations:
           summary: "Metrics for billing are not being scraped"
           description: "Until this is fixed, no other alert about billing can fire. Compare the running scrape jobs with the generated configuration."
-          runbook_url: "book/local/README.md#billingjobabsent"
+          runbook_url: "book/local/components/billing.md#not-scraped"

@@ -116,23 +116,26 @@ scrape_configs:
           instance: clickhouse-1
           host: node-3
   - job_name: consul
+    scheme: https
+    tls_config:
+      ca_file: /etc/cluster-tls/ca.crt
     metrics_path: /v1/agent/metrics
     params:
       format:
         - prometheus
     static_configs:
       - targets:
-          - "consul-1:8500"
+          - "consul-1:8501"
         labels:
           instance: consul-1
           host: node-1
       - targets:
-          - "consul-2:8500"
+          - "consul-2:8501"
         labels:
           instance: consul-2
           host: node-2
       - targets:
-          - "consul-3:8500"
+          - "consul-3:8501"
         labels:
           instance: consul-3
           host: node-3
@@ -312,6 +315,9 @@ scrape_configs:
           instance: node-exporter-node-3
           host: node-3
   - job_name: pg
+    scheme: https
+    tls_config:
+      ca_file: /etc/cluster-tls/ca.crt
     metrics_path: /metrics
     static_configs:
       - targets:
@@ -404,37 +410,37 @@ scrape_configs:
         labels:
           instance: redis-1
           host: node-1
-          __param_target: "redis://redis-1:7001"
+          __param_target: "rediss://redis-1:7501"
       - targets:
           - "redis-exporter-2:9121"
         labels:
           instance: redis-2
           host: node-2
-          __param_target: "redis://redis-2:7002"
+          __param_target: "rediss://redis-2:7502"
       - targets:
           - "redis-exporter-3:9121"
         labels:
           instance: redis-3
           host: node-3
-          __param_target: "redis://redis-3:7003"
+          __param_target: "rediss://redis-3:7503"
       - targets:
           - "redis-exporter-3:9121"
         labels:
           instance: redis-4
           host: node-3
-          __param_target: "redis://redis-4:7004"
+          __param_target: "rediss://redis-4:7504"
       - targets:
           - "redis-exporter-1:9121"
         labels:
           instance: redis-5
           host: node-1
-          __param_target: "redis://redis-5:7005"
+          __param_target: "rediss://redis-5:7505"
       - targets:
           - "redis-exporter-2:9121"
         labels:
           instance: redis-6
           host: node-2
-          __param_target: "redis://redis-6:7006"
+          __param_target: "rediss://redis-6:7506"
   - job_name: sync
     metrics_path: /metrics
     static_configs:

@@ -16,12 +16,12 @@
       at=${member#*=}
       echo "member ${member%%=*} ${at%:*} ${at##*:}"
       printf 'CLUSTER INFO\nCLUSTER MYID\nCLUSTER NODES\nACL LIST\nFUNCTION LIST LIBRARYNAME unfilled\nECHO settings\nCONFIG GET *\n' |
-        timeout 5 redis-cli -h "${at%:*}" -p "${at##*:}" 2>&1 | tr -d '\r'
+        timeout 5 redis-cli --tls --cacert /etc/cluster-tls/ca.crt -h "${at%:*}" -p "${at##*:}" 2>&1 | tr -d '\r'
     done
   done
 } | awk '
   function quoted(text) { gsub(/\047/, "\047\\\\\047\047", text); return "\047" text "\047" }
-  function at(m, command) { return "redis-cli -h " host[m] " -p " port[m] " " command }
+  function at(m, command) { return "redis-cli --tls --cacert /etc/cluster-tls/ca.crt -h " host[m] " -p " port[m] " " command }
   function differs(text, command) { print text (command == "" ? "" : "\t" command) }
   function loses_keys(key, from, to) {
     if (key == "maxmemory") return from == 0 || from + 0 > to + 0
@@ -34,7 +34,7 @@
 
   # Addresses, ports and paths differ from member to member.
   $1 == "wanted" && !n {
-    if ($2 ~ /^(port|bind|dir)$|^(cluster|replica)-announce|^cluster-(port|config)/) next
+    if ($2 ~ /^(port|tls-port|bind|dir)$|^(cluster|replica)-announce|^cluster-(port|config)/) next
     if ($2 == "user") { described[$3] = 1; next }
     value = substr($0, length($1 $2) + 3)
     wanted[$2] = value == "\"\"" ? "" : value
@@ -113,7 +113,7 @@
       if (!(one in number) && answered == n) {
         if (slots[one] != "") differs(address[one] " is not described, but has the slots" slots[one])
         else differs(address[one] " is not described, but is still in the cluster", \
-          "for m in" everybody "; do redis-cli -h \"${m%:*}\" -p \"${m##*:}\" cluster forget " one "; done")
+          "for m in" everybody "; do redis-cli --tls --cacert /etc/cluster-tls/ca.crt -h \"${m%:*}\" -p \"${m##*:}\" cluster forget " one "; done")
       }
     }
     for (m = 1; m <= n; m++) if (shard[m] != shard[m - 1]) intended[machine[m]]++

@@ -239,8 +239,8 @@ class History:
             branches.append(branch)
         return branches
 
-    def ranges(self) -> list[str]:
-        """The times that can be restored."""
+    def recoverable(self) -> list[list[float]]:
+        """The start and the end of each period that can be restored."""
         merged: list[list[float]] = []
         for branch in self.branches:
             for span in branch.spans:
@@ -248,7 +248,10 @@ class History:
                     merged[-1][1] = max(merged[-1][1], span.end)
                 else:
                     merged.append([span.start, max(span.start, span.end)])
-        return [f"from {shown(start)} to {shown(end)}" for start, end in merged]
+        return merged
+
+    def ranges(self) -> list[str]:
+        return [f"from {shown(start)} to {shown(end)}" for start, end in self.recoverable()]
 
     def refusal(self, why: str) -> Refusal:
         return Refusal("\n  ".join([f"{why} Choose a time:", *self.ranges()]))

@@ -41,6 +41,14 @@ def foreign_keys(database: Database, tables: list[Table] | None = None) -> list[
     GROUP BY conname, conrelid, confrelid, convalidated ORDER BY 1""")
 
 
+ORPHANS = "SELECT ROW({key})::text FROM {only} {child} AS child WHERE {refers} AND NOT EXISTS (SELECT FROM {parent} AS parent WHERE {matches})"
+
+
+def violation(key: dict[str, Any], nothing_done: str) -> str:
+    why = "Rows of {child} would refer to missing rows of {parent} (foreign key {conname}).".format(**key)
+    return f"{why} {nothing_done} Restore both tables together, or the whole database."
+
+
 class ForeignKeys:
     """Those from and to some tables. They are checked by queries, because their triggers are off with all others."""
 
@@ -50,14 +58,12 @@ class ForeignKeys:
         self.before: list[str] = []
         self.after: list[str] = []
         for number, key in enumerate(keys):
-            orphans = "SELECT ROW({key})::text FROM {only} {child} AS child WHERE {refers} AND NOT EXISTS (SELECT FROM {parent} AS parent WHERE {matches})"
-            orphans = orphans.format(**key)
+            orphans = ORPHANS.format(**key)
             # A key that is NOT VALID tolerates the violations that are there, and no new one.
             if not key["convalidated"]:
                 self.before.append(f"CREATE TEMPORARY TABLE orphans_{number} AS {orphans}")
                 orphans += f" EXCEPT ALL TABLE pg_temp.orphans_{number}"
-            why = "Rows of {child} would refer to missing rows of {parent} (foreign key {conname}).".format(**key)
-            self.after.append(refuse_if(f"EXISTS ({orphans})", f"{why} {nothing_done} Restore both tables together, or the whole database."))
+            self.after.append(refuse_if(f"EXISTS ({orphans})", violation(key, nothing_done)))
 
 
 def sequence_updates(table: Table) -> list[str]:
@@ -97,6 +103,19 @@ def check_restored(table: Table) -> Table:
     if not copy.comment().startswith(f"{mark(table)} 0 ") and not table.database.values(f"SELECT 1 FROM {copy.sql} LIMIT 1"):
         raise Refusal(f"{copy.sql} has lost its rows: restore it again, with --to TIME.")
     return copy
+
+
+def check_swap(tables: list[Table]) -> None:
+    """Refuses what the swap would refuse, while the services still run."""
+    database = tables[0].database
+    copies = {database.run(f"SELECT {table.oid}"): check_restored(table).sql for table in tables}
+    # A copy has no partitions, so only the swap itself can judge the keys of other members of a family.
+    others = {it for table in tables for it in database.values(relatives(table))} - copies.keys()
+    for key in foreign_keys(database, tables):
+        if key["convalidated"] and not others & {key["child"], key["parent"]}:
+            after = key | {end: copies.get(key[end], key[end]) for end in ("child", "parent")}
+            if database.values(f"{ORPHANS.format(**after)} LIMIT 1"):
+                raise Refusal(violation(key, "Nothing was swapped."))
 
 
 def stored_columns(table: Table) -> list[str]:

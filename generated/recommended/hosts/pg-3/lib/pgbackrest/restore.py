@@ -131,7 +131,9 @@ def restore_tables(database: str, names: str, target: str, then: str) -> None:
         tables.load(table, when)
     if live and then == "merge":
         merge.preview(live)
-    if live and then != "swap":
+    if live and then == "swap":
+        rows.check_swap(live)
+    elif live:
         name_related(live, when)
     if live and not then:
         print("With --merge in place of --to, the missing rows are added, and with --swap, they replace all live rows. No trigger fires.")
@@ -152,6 +154,8 @@ def check_rows(database: str, names: str, then: str) -> None:
     what = "They replace the live rows, which are kept in another table." if then == "swap" else "Those that the live table lacks are added."
     for copy in copies:
         print(f"{copy.comment()}. {what}")
+    if then == "swap" and live:
+        rows.check_swap(live)
     if then == "merge" and live:
         merge.preview(live)
         # A recovered server on another member has named them when it loaded the rows.

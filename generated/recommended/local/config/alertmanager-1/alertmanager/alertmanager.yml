@@ -51,7 +51,7 @@ inhibit_rules:
   - source_matchers:
       - "alertname=~\"HostDown\""
     target_matchers:
-      - "alertname=~\"AlertmanagerClusterSplit|ConsulUnhealthy|NATSClusterSizeChanged|RedisClusterNodesMissing|RedisMasterWithoutReplica|RedisMastersTogether|RedisReplicaLinkDown|EtcdQuorumAtRisk|NatsSlowConsumers|PrometheusNotificationsDropped\""
+      - "alertname=~\"AlertmanagerClusterSplit|ConsulUnhealthy|NatsRoutesMissing|RedisClusterNodesMissing|RedisMasterWithoutReplica|RedisMastersColocated|RedisReplicaLinkDown|EtcdQuorumAtRisk|NatsSlowConsumers|PrometheusNotificationsDropped\""
     equal:
       - cluster
   - source_matchers:
@@ -79,9 +79,9 @@ inhibit_rules:
     equal:
       - cluster
   - source_matchers:
-      - "alertname=~\"JetStreamNoMetaLeader\""
+      - "alertname=~\"NatsJetStreamNoMetaLeader\""
     target_matchers:
-      - "alertname=~\"JetStreamRequestsFail\""
+      - "alertname=~\"NatsJetStreamRequestsFail\""
     equal:
       - cluster
   - source_matchers:
@@ -103,13 +103,13 @@ inhibit_rules:
     equal:
       - cluster
   - source_matchers:
-      - "alertname=~\"NatsServerGone|NatsUnhealthy\""
+      - "alertname=~\"NatsServerDown|NatsUnhealthy\""
     target_matchers:
-      - "alertname=~\"NATSClusterSizeChanged\""
+      - "alertname=~\"NatsRoutesMissing\""
     equal:
       - cluster
   - source_matchers:
-      - "alertname=~\"ServiceUnavailable|VipNoHolder\""
+      - "alertname=~\"ServiceUnavailable|VipUnassigned\""
     target_matchers:
       - "alertname=~\"EdgeRequestsFail\""
     equal:

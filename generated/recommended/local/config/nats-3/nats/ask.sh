@@ -16,13 +16,17 @@ esac
 body=${3:-}
 # Others ask at the same time, also on other servers.
 inbox=_INBOX.$(od -An -N8 -tx1 /dev/urandom | tr -d ' ')
+# Runs on the connection, with the request at 7 and the answer at 8. TLS begins after the server's first line, and `ssl_client` does
+# not end with its input. It begins late, because it reads no input that comes while it waits for the server.
+export SSL_CERT_FILE=/etc/cluster-tls/ca.crt
+secure='read -r -t 5 _ || exit; exec 9<&0; sleep 0.2; ssl_client -s 9 -n nats-3 <&7 >&8 & sleep 2; kill $! 2>/dev/null; wait'
 answer=$(
   {
     printf 'CONNECT {"verbose":false,"pedantic":false,"lang":"sh","version":"0","protocol":1,"headers":true,"no_responders":true,"user":"%s","pass":%s}\r\n' "$1" "$password"
     printf 'SUB %s 1\r\nPUB %s %s %s\r\n%s\r\n' "$inbox" "$2" "$inbox" "$(($(printf %s "$body" | wc -c)))" "$body"
     # The server answers at once; it would not, were it told that nobody reads.
     sleep 2
-  } | nc -w 5 nats-3 4222 | awk '
+  } | nc -w 5 nats-3 4222 -e sh -c "$secure" 7<&0 8>&1 | awk '
     { ends = sub(/\r$/, "") }
     in_message { print; in_message = !ends; next }
     /^MSG / { in_message = 1 }

@@ -13,7 +13,7 @@
 #
 # Nginx has no API for this, so it runs on a copy of nginx.conf in which drained servers are `down`.
 set -eu
-marks=/tmp/drained failing=/tmp/failing lock=/tmp/reloading live=/tmp/nginx.conf
+marks=/tmp/drained failing=/tmp/failing late=/tmp/late lock=/tmp/reloading live=/tmp/nginx.conf
 # nginx.conf as of the last start or reload. A rollout installs the new file long before that may be loaded.
 loaded=/tmp/loaded.conf
 
@@ -22,7 +22,7 @@ loaded=/tmp/loaded.conf
 # The place of `down` tells why a server is out.
 render() {
     awk -v marks="$(ls $marks)" -v failures="$(ls $failing 2> /dev/null)" -v silence="$(cd $failing 2> /dev/null && grep -lsx silent -- *)" \
-        -v crowded="$(ls /tmp/crowded 2> /dev/null)" '
+        -v crowded="$(ls /tmp/crowded 2> /dev/null)" -v late="$late/" -v drains="$drains" '
         BEGIN {
             split(silence, names); for (at in names) silent[names[at]]
             split(marks, names); for (at in names) drained[names[at]]
@@ -38,6 +38,7 @@ render() {
         is_server && !($NF in drained) && (check in fails) && ready[upstream] {
             if (check in silent && ready[upstream] < busy[upstream]) sub(/ max_fails=0/, " max_fails=3"); else sub(/ max_fails/, " down max_fails")
         }
+        $1 == "if" { gsub(late "0/", late drains "/") }
         $1 == "proxy_temp_path" { is_on_disk = $2 !~ /^\/tmp/ }
         crowded && $1 == "proxy_max_temp_file_size" { sub(/ [0-9]+m;/, " 0;") }
         crowded && is_on_disk && $1 == "proxy_request_buffering" { sub(/ on;/, " off;") }
@@ -91,18 +92,42 @@ workers() {
     cat /proc/[0-9]*/stat 2> /dev/null | awk -v master="$(cat /tmp/nginx.pid)" '$2 ~ /nginx/ && $4 == master { print $1 }'
 }
 
-# load FILE: reloads Nginx with a file and the marks, and sets `old` to the workers from before.
+# Links each upstream that has had a drain to a file named after a server that is in. Sticky clients of another server stay with that anyway.
+link_servers() {
+    mkdir -p $late/upstreams $late/servers
+    awk '$1 == "upstream" { upstream = $2; chosen = is_sticky = is_drained = "" }
+        $1 == "hash" { is_sticky = 1 }
+        $1 == "server" && $2 ~ /^[0-9.]+:[0-9]+$/ { if (/ down;/) is_drained = 1; else if (!chosen && !/ down /) chosen = $2 }
+        $1 == "}" && upstream { if (chosen && !is_sticky) print upstream, chosen, is_drained; upstream = "" }' $live |
+        while read -r upstream address is_drained; do
+            link=$late/upstreams/$upstream server=$late/servers/$address
+            # shellcheck disable=SC3013
+            if [ "$link" -ef "$server" ] || { [ -z "$is_drained" ] && [ ! -L "$link" ]; }; then continue; fi
+            : > "$server"
+            ln -sf "$server" $late/link
+            mv $late/link "$link"
+        done
+}
+
+# load FILE: reloads Nginx with a file and the marks. Sets `old` to the workers from before, and `drains` to the number of drains that the new
+# ones know of. They look for links in the folder with that number, which the next drain creates.
 load() {
     # The lock of a run that was killed is taken over.
     tries=0
     until mkdir $lock 2> /dev/null || [ $((tries += 1)) -gt 150 ]; do sleep 0.2; done
     trap 'rmdir $lock' EXIT
+    drains=$(sed -n "s|^ *if (-f $late/\([0-9]*\)/.*|\1|p" $live | tail -n 1)
+    drains=${drains:-0}
+    [ "$verb" != drain ] || drains=$((drains + 1))
     render "$1" > $live.new
     # Several loops apply changes, and another may have been first.
     if [ "$verb" = apply ] && cmp -s $live.new $live; then exit 0; fi
     nginx -q -t -c $live.new
     mv $live.new $live
     [ "$1" = $loaded ] || cat "$1" > $loaded
+    # The count begins again after a configuration without routes.
+    rm -f "$late/$drains" "$late/$((drains - 1000))"
+    link_servers
     old=$(workers) tries=0
     kill -HUP "$(cat /tmp/nginx.pid)"
     until workers | grep -qvxF "$old"; do
@@ -113,41 +138,51 @@ load() {
     rmdir $lock
 }
 
-# requests SERVER…: the connections of the old workers to these servers, as `own SOCKET`, and to the others of their upstreams, as
-# `peer SOCKET`. Old workers close idle connections, so each is a request.
+# requests SERVER…: the connections of the old workers to these servers. Old workers close idle connections, so each is a request.
 requests() {
     for worker in $old; do ls -l "/proc/$worker/fd" 2> /dev/null || true; done | awk -v names=" $* " '
-        FILENAME == ARGV[1] && $1 == "upstream" { upstream = $2 }
-        FILENAME == ARGV[1] && $1 == "server" && split($2, part, /[.:]/) == 5 {
-            address = sprintf("%02X%02X%02X%02X:%04X", part[4], part[3], part[2], part[1], part[5])
-            member[upstream, address]
-            if (index(names, " " $NF " ") && / down;/) { own[address]; affected[upstream] }
+        FILENAME == ARGV[1] && $1 == "server" && index(names, " " $NF " ") && / down;/ && split($2, part, /[.:]/) == 5 {
+            own[sprintf("%02X%02X%02X%02X:%04X", part[4], part[3], part[2], part[1], part[5])]
         }
         FILENAME == ARGV[2] { open[$NF] }
-        FILENAME == ARGV[3] && (("socket:[" $10 "]") in open) {
-            for (upstream in affected) if ((upstream, $3) in member) print ($3 in own ? "own" : "peer"), $10
-        }' $live /dev/stdin /proc/net/tcp
+        FILENAME == ARGV[3] && ($3 in own) && (("socket:[" $10 "]") in open) { print $10 }' $live /dev/stdin /proc/net/tcp
 }
 
-# Old workers still use the drained servers: a client that keeps its connection may send them one more request, within
-# `keepalive_min_timeout` of its last response. So requests to peers are awaited too, and such a late request gets its own time.
+# Sets `now`, in hundredths of a second.
+read_clock() {
+    read -r now _ < /proc/uptime
+    now=${now%.*}${now#*.}
+}
+
+# A client that keeps its connection may send an old worker one more request, within `keepalive_min_timeout` of its last response. Most do
+# so right after the reload, and are spread as before. Such a request gets its own time. The others follow a stream, which may end at any time:
+# they go to the linked server, so that nobody has to wait for the streams of other servers.
 drain() {
-    limit=$1 begin=$(date +%s) quiet=0
+    limit=$(($1 * 100))
     shift
     for server; do touch "$marks/$server"; done
     load $loaded
+    read_clock
+    begin=$now end=$((now + 300)) folder=$late/$((drains - 1))
     early=$(requests "$@")
-    while [ $quiet -lt 12 ] && workers | grep -qxF "$old"; do
-        running=$(requests "$@") now=$(date +%s)
-        waited=$((now - begin))
-        if [ $waited -gt $((limit + 2)) ]; then
-            late=$(echo "$running" | grep '^own' | grep -vxF "${early:-none}" || true)
-            if [ -z "$late" ] || [ $waited -gt $((2 * limit + 2)) ]; then
-                echo "requests that outlast the drain time of $*: $(echo "$running" | grep -c '^own' || true)"
+    while workers | grep -qxF "$old"; do
+        read_clock
+        running=$(requests "$@") waited=$((now - begin))
+        [ -z "$running" ] || end=$((now + 300))
+        if [ ! -L "$folder" ]; then
+            if [ $waited -ge 200 ]; then
+                ln -s upstreams "$folder"
+                read_clock
+                end=$((end > now + 50 ? end : now + 50))
+            fi
+        elif [ "$now" -ge $end ]; then
+            return
+        elif [ -n "$running" ] && [ $waited -gt $((limit + 300)) ]; then
+            if [ $waited -gt $((2 * limit + 300)) ] || ! echo "$running" | grep -qvxF "${early:-none}"; then
+                echo "requests that outlast the drain time of $*: $(echo "$running" | grep -c .)"
                 return
             fi
         fi
-        if [ -n "$running" ]; then quiet=0; else quiet=$((quiet + 1)); fi
         sleep 0.25
     done
 }
@@ -172,6 +207,7 @@ verb=${1:-}
 [ $# -eq 0 ] || shift
 case $verb in
     start)
+        rm -rf $late
         mkdir -p $marks
         cat /etc/nginx/nginx.conf > $loaded
         cat $loaded > $live

@@ -10,7 +10,8 @@ groups:
         annotations:
           summary: "the backup repository is down"
           description: "No backups are made. PostgreSQL keeps working, and queues its WAL up to a limit until the repository is up again. Read the logs of {{ $labels.instance }}{{ with $labels.host }} on {{ . }}{{ end }}. If its host is lost, follow \"The backup repository or its host is lost\" in the runbook."
-      - alert: BackupsUntold
+          runbook_url: "book/local/components/backups.md#repository-lost"
+      - alert: BackupsMetricsAbsent
         expr: "absent(backup_last_proven_restore_timestamp_seconds{job=\"backups\"}) unless on (job) up{job=\"backups\"} == 0"
         for: "15m"
         labels:
@@ -18,7 +19,8 @@ groups:
         annotations:
           summary: "backup metrics are absent"
           description: "The metrics collector does not scrape the repository, so no other backup alert can fire. Compare the collector's scrape jobs with the file that was generated for it."
-      - alert: BackupsRefused
+          runbook_url: "book/local/components/backups.md#no-metrics"
+      - alert: BackupRepositoryUnusable
         expr: "backup_repository_ok{job=\"backups\"} == 0"
         for: "5m"
         labels:
@@ -26,7 +28,7 @@ groups:
         annotations:
           summary: "the repository cannot take backups"
           description: "The passphrase, the bucket or its key is wrong, the bucket belongs to another target, or the disk is full. The logs of {{ $labels.instance }} say which, and what to do. Then follow \"A backup failed or is missing\" in the runbook."
-          runbook_url: "book/local/README.md#backupsrefused"
+          runbook_url: "book/local/components/backups.md#not-made"
       - alert: BackupsDiskFull
         expr: "backup_repository_free_bytes{job=\"backups\"} < on (job, instance) 3 * sum by (job, instance) (backup_size_bytes{job=\"backups\"})"
         for: "10m"
@@ -35,6 +37,7 @@ groups:
         annotations:
           summary: "the backup disk has no space for three more backups of each store"
           description: "Without space, no more backups are made, and PostgreSQL queues its WAL. Enlarge the disk, or shorten the retention period with `.keep(…)`: the next backup then deletes the oldest. Do not delete files in the repository by hand, since newer backups depend on older ones."
+          runbook_url: "book/local/components/backups.md#disk-full"
       - alert: BackupLate
         expr: "time() - backup_last_success_timestamp_seconds{job=\"backups\"} > 32400"
         for: "1h"
@@ -43,6 +46,7 @@ groups:
         annotations:
           summary: "{{ $labels.store }} has no recent backup"
           description: "The schedule is: every 6h. The last run failed or did not start, or there has never been one. Follow \"A backup failed or is missing\" in the runbook."
+          runbook_url: "book/local/components/backups.md#not-made"
       - alert: BackupFailed
         expr: "backup_last_failure_timestamp_seconds{job=\"backups\"} > backup_last_success_timestamp_seconds{job=\"backups\"}"
         for: "15m"
@@ -51,7 +55,8 @@ groups:
         annotations:
           summary: "the last backup of {{ $labels.store }} failed"
           description: "Older ones are still there, and the next run is at its usual time. Follow \"A backup failed or is missing\" in the runbook."
-      - alert: RestoreUnproven
+          runbook_url: "book/local/components/backups.md#not-made"
+      - alert: RestoreTestOverdue
         expr: "time() - backup_last_proven_restore_timestamp_seconds{job=\"backups\"} > 615600"
         for: "1h"
         labels:
@@ -59,7 +64,8 @@ groups:
         annotations:
           summary: "the last restore test of {{ $labels.store }} failed or did not start"
           description: "Nobody knows whether its backups can be restored. The restore test schedule is: sunday 05:00. There may never have been one. Follow \"A restore test failed or missed the RPO\" in the runbook."
-      - alert: RestoreFailed
+          runbook_url: "book/local/components/backups.md#not-proven"
+      - alert: RestoreTestFailed
         expr: "backup_last_failed_restore_timestamp_seconds{job=\"backups\"} > backup_last_proven_restore_timestamp_seconds{job=\"backups\"}"
         for: "1m"
         labels:
@@ -67,6 +73,7 @@ groups:
         annotations:
           summary: "the last restore test of {{ $labels.store }} failed"
           description: "If its data were lost now, you might not be able to restore it. Follow \"A restore test failed or missed the RPO\" in the runbook."
+          runbook_url: "book/local/components/backups.md#not-proven"
       - alert: BackupCorrupt
         expr: "backup_corrupt{job=\"backups\"} > 0"
         for: "1m"
@@ -75,8 +82,8 @@ groups:
         annotations:
           summary: "the newest backup of {{ $labels.store }} has corrupt pages"
           description: "They were read from the primary's disk, so the live data is damaged too. Follow \"A backup has corrupt pages\" in the runbook."
-          runbook_url: "book/local/README.md#backupcorrupt"
-      - alert: RestoreLosesCopies
+          runbook_url: "book/local/components/backups.md#corrupt"
+      - alert: RestoreTestMissedRpo
         expr: "backup_restore_lost_seconds{job=\"backups\",store=~\"redis|nats\"} > 28860"
         for: "1m"
         labels:
@@ -84,7 +91,8 @@ groups:
         annotations:
           summary: "{{ $labels.store }} would have lost more than 8h"
           description: "The last restore test succeeded, but lacked more recent data than the RPO allows. Follow \"A restore test failed or missed the RPO\" in the runbook."
-      - alert: RestoreLosesLog
+          runbook_url: "book/local/components/backups.md#not-proven"
+      - alert: RestoreTestMissedWalRpo
         expr: "backup_restore_lost_seconds{job=\"backups\",store=~\"pg\"} > 120"
         for: "1m"
         labels:
@@ -92,7 +100,8 @@ groups:
         annotations:
           summary: "{{ $labels.store }} would have lost more than 1m"
           description: "The last restore test succeeded, but lacked more recent data than the RPO allows. Follow \"A restore test failed or missed the RPO\" in the runbook."
-      - alert: ArchiveStands
+          runbook_url: "book/local/components/backups.md#not-proven"
+      - alert: WalArchivingStalled
         expr: "time() - backup_archive_newest_timestamp_seconds{job=\"backups\",store=~\"pg\"} > 780"
         for: "15m"
         labels:
@@ -100,8 +109,8 @@ groups:
         annotations:
           summary: "WAL archiving of {{ $labels.store }} has stalled"
           description: "Its servers write a little all the time, and should archive WAL at least every 1m. If their data is lost now, everything since the last archived segment is lost. Follow \"WAL archiving is failing\" in the runbook."
-          runbook_url: "book/local/README.md#archivestands"
-      - alert: ArchiveHole
+          runbook_url: "book/local/components/backups.md#cannot-send"
+      - alert: WalArchiveGap
         expr: "backup_archive_missing_segments{job=\"backups\",store=~\"pg\"} > 0"
         for: "15m"
         labels:
@@ -109,7 +118,8 @@ groups:
         annotations:
           summary: "the WAL archive of {{ $labels.store }} has a gap"
           description: "Point-in-time recovery past the gap needs a new backup. The repository has started one, which is not complete yet. If this lasts, follow \"A backup failed or is missing\" in the runbook."
-      - alert: BackupsCannotArchive
+          runbook_url: "book/local/components/backups.md#not-made"
+      - alert: BackupsWalArchivingFailing
         expr: "sum by (job, instance) (increase(pg_stat_archiver_failed_count[10m])) > 0 and sum by (job, instance) (increase(pg_stat_archiver_archived_count[10m])) == 0"
         for: "5m"
         labels:
@@ -117,7 +127,8 @@ groups:
         annotations:
           summary: "WAL archiving is failing on {{ $labels.instance }}"
           description: "PostgreSQL queues WAL on its own disk, up to a limit. WAL beyond that is dropped, which leaves a gap in the archive. Follow \"WAL archiving is failing\" in the runbook."
-      - alert: RestoreTooSlow
+          runbook_url: "book/local/components/backups.md#cannot-send"
+      - alert: RestoreTestMissedRto
         expr: "backup_restore_duration_seconds{job=\"backups\",store=~\"pg|redis|nats\"} > 1800"
         for: "1m"
         labels:
@@ -125,7 +136,8 @@ groups:
         annotations:
           summary: "the last restore test of {{ $labels.store }} took longer than the claimed RTO"
           description: "A real restore would take at least as long. Follow \"A restore test failed or missed the RPO\" in the runbook."
-      - alert: DataOutgrewRto
+          runbook_url: "book/local/components/backups.md#not-proven"
+      - alert: DataTooLargeForRto
         expr: "backup_data_bytes{job=\"backups\",store=~\"pg|redis|nats\"} > 91226112000"
         for: "1m"
         labels:
@@ -133,3 +145,4 @@ groups:
         annotations:
           summary: "{{ $labels.store }} has more data than can be restored within the claimed RTO"
           description: "Write the real size into `.data(…)` of the backups. `cargo xtask check` then says which RTO holds, and whether the disks suffice."
+          runbook_url: "book/local/components/backups.md#not-proven"

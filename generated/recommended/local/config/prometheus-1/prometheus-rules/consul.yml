@@ -12,7 +12,7 @@ groups:
         annotations:
           summary: "Consul {{ $labels.instance }} is down"
           description: "The catalogue still works while the servers have quorum. Instances on this server's host are missing from the catalogue until it is back. Check its log and its host."
-          runbook_url: "book/local/README.md#consulserverdown"
+          runbook_url: "book/local/components/consul.md#server-lost"
       - alert: ConsulUnhealthy
         expr: "min by (job) (consul_autopilot_healthy{job=\"consul\"}) == 0"
         for: "1m"
@@ -21,8 +21,8 @@ groups:
         annotations:
           summary: "a Consul server is missing or lagging"
           description: "`consul operator raft list-peers` shows which server is missing. Without quorum, the catalogue cannot be updated."
-          runbook_url: "book/local/README.md#consulunhealthy"
-      - alert: ConsulElections
+          runbook_url: "book/local/components/consul.md#server-lost"
+      - alert: ConsulLeaderChanges
         expr: "increase(consul_raft_state_candidate{job=\"consul\"}[10m]) > 2"
         for: "0ms"
         labels:
@@ -30,6 +30,7 @@ groups:
         annotations:
           summary: "Consul has frequent leader elections"
           description: "The leader's heartbeats arrive too late: check the servers' CPU, disk and network."
+          runbook_url: "book/local/components/consul.md#slow"
       - alert: ConsulLeaderContactSlow
         expr: "consul_raft_leader_lastContact{job=\"consul\",quantile=\"0.9\"} > 200"
         for: "5m"
@@ -38,6 +39,7 @@ groups:
         annotations:
           summary: "the Consul leader is slow to reach its followers"
           description: "Above 200 ms an election is likely: check the servers' CPU, disk and network."
+          runbook_url: "book/local/components/consul.md#slow"
   - name: consul-agents
     rules:
       - alert: ConsulAgentDown
@@ -48,3 +50,4 @@ groups:
         annotations:
           summary: "Consul {{ $labels.instance }} is down"
           description: "Instances on its host are missing from the catalogue while it is down. Check its log and its host."
+          runbook_url: "book/local/components/consul.md#agent-down"

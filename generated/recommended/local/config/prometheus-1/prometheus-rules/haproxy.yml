@@ -12,7 +12,7 @@ groups:
         annotations:
           summary: "HAProxy {{ $labels.instance }} is down"
           description: "Applications on {{ $labels.host }} cannot reach the database through it. Check its logs. It starts even without a database, so the most likely cause is an invalid configuration."
-          runbook_url: "book/local/README.md#haproxydown"
+          runbook_url: "book/local/components/haproxy.md#instance-fails"
       - alert: HAProxyBackendSaturated
         expr: "max by (job, instance, proxy) (haproxy_server_current_sessions{job=\"haproxy\"} / (haproxy_server_limit_sessions{job=\"haproxy\"} > 0)) >= 1"
         for: "1m"
@@ -21,6 +21,7 @@ groups:
         annotations:
           summary: "HAProxy {{ $labels.instance }} is at its connection limit for {{ $labels.proxy }}"
           description: "New connections through it wait 10 s, and then fail. Look for lock waits, and for an application that leaks connections."
+          runbook_url: "book/local/components/haproxy.md#connection-limit"
       - alert: HAProxyNoPrimary
         expr: "haproxy_backend_status{job=\"haproxy\",proxy=\"postgres_rw\",state=\"UP\"} == 0"
         for: "1m"
@@ -29,7 +30,7 @@ groups:
         annotations:
           summary: "HAProxy {{ $labels.instance }} finds no PostgreSQL primary"
           description: "Writes wait and then fail. During a failover this lasts less than a minute. If it lasts longer, check whether the members have elected a primary, and whether this host can reach their REST port."
-          runbook_url: "book/local/README.md#haproxynoprimary"
+          runbook_url: "book/local/components/haproxy.md#writes-refused"
       - alert: HAProxyNoReplica
         expr: "sum by (job, instance, proxy) (haproxy_server_status{job=\"haproxy\",proxy=\"postgres_ro\",state=\"UP\"}) < 1"
         for: "5m"
@@ -38,6 +39,7 @@ groups:
         annotations:
           summary: "HAProxy {{ $labels.instance }} finds no up-to-date PostgreSQL replica"
           description: "Meanwhile reads go to the primary, and a failover would lose data. Check the replication lag."
+          runbook_url: "book/local/components/haproxy.md#no-replica"
       - alert: HAProxyTwoPrimaries
         expr: "sum by (job, instance, proxy) (haproxy_server_status{job=\"haproxy\",proxy=\"postgres_rw\",state=\"UP\"}) > 1"
         for: "1m"
@@ -46,7 +48,7 @@ groups:
         annotations:
           summary: "HAProxy {{ $labels.instance }} finds two PostgreSQL primaries (split brain) and refuses writes"
           description: "One of them is isolated and has not noticed. Find out which one holds the leader lock, and stop the other."
-          runbook_url: "book/local/README.md#haproxytwoprimaries"
+          runbook_url: "book/local/components/haproxy.md#writes-refused"
       - alert: HAProxyQueueing
         expr: "haproxy_backend_current_queue{job=\"haproxy\"} > 10"
         for: "2m"
@@ -55,6 +57,7 @@ groups:
         annotations:
           summary: "clients of {{ $labels.proxy }} are queued at HAProxy {{ $labels.instance }}"
           description: "All connections that the database allows are in use. Look for long transactions before raising the limit."
+          runbook_url: "book/local/components/haproxy.md#overloaded"
       - alert: HAProxyConnectionLimit
         expr: "haproxy_process_current_connections{job=\"haproxy\"} / haproxy_process_max_connections{job=\"haproxy\"} > 0.8"
         for: "5m"
@@ -63,6 +66,7 @@ groups:
         annotations:
           summary: "HAProxy {{ $labels.instance }} is near its connection limit"
           description: "Beyond `.max_connections(…)` clients wait. Look for applications that leak connections."
+          runbook_url: "book/local/components/haproxy.md#overloaded"
       - alert: HAProxyConnectErrors
         expr: "rate(haproxy_backend_connection_errors_total{job=\"haproxy\"}[5m]) > 1"
         for: "5m"
@@ -71,3 +75,4 @@ groups:
         annotations:
           summary: "HAProxy {{ $labels.instance }} cannot connect to {{ $labels.proxy }}"
           description: "A member passes its health check but refuses connections. Check its log and its number of connections."
+          runbook_url: "book/local/components/haproxy.md#connect-errors"

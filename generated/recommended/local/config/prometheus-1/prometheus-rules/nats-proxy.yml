@@ -12,8 +12,8 @@ groups:
         annotations:
           summary: "HAProxy {{ $labels.instance }} is down"
           description: "Applications on {{ $labels.host }} cannot reach its backends. Check its logs. It starts even without a healthy backend, so the most likely cause is an invalid configuration."
-          runbook_url: "book/local/README.md#haproxydown"
-      - alert: HAProxyNobodyServesNatsNats
+          runbook_url: "book/local/components/nats-proxy.md#instance-fails"
+      - alert: HAProxyBackendDownNatsNats
         expr: "haproxy_backend_status{job=\"nats-proxy\",proxy=\"nats-nats\",state=\"UP\"} == 0"
         for: "1m"
         labels:
@@ -21,7 +21,7 @@ groups:
         annotations:
           summary: "HAProxy {{ $labels.instance }} has no healthy nats backend"
           description: "Clients go to any member that still accepts connections, or are refused. Check whether nats runs, and whether {{ $labels.host }} can reach it."
-          runbook_url: "book/local/README.md#haproxynobodyservesnatsnats"
+          runbook_url: "book/local/components/nats-proxy.md#no-backend"
       - alert: HAProxyQueueing
         expr: "haproxy_backend_current_queue{job=\"nats-proxy\"} > 10"
         for: "2m"
@@ -30,6 +30,7 @@ groups:
         annotations:
           summary: "clients of {{ $labels.proxy }} are queued at HAProxy {{ $labels.instance }}"
           description: "All connections that the database allows are in use. Look for long transactions before raising the limit."
+          runbook_url: "book/local/components/nats-proxy.md#overloaded"
       - alert: HAProxyConnectionLimit
         expr: "haproxy_process_current_connections{job=\"nats-proxy\"} / haproxy_process_max_connections{job=\"nats-proxy\"} > 0.8"
         for: "5m"
@@ -38,6 +39,7 @@ groups:
         annotations:
           summary: "HAProxy {{ $labels.instance }} is near its connection limit"
           description: "Beyond `.max_connections(…)` clients wait. Look for applications that leak connections."
+          runbook_url: "book/local/components/nats-proxy.md#overloaded"
       - alert: HAProxyConnectErrors
         expr: "rate(haproxy_backend_connection_errors_total{job=\"nats-proxy\"}[5m]) > 1"
         for: "5m"
@@ -46,3 +48,4 @@ groups:
         annotations:
           summary: "HAProxy {{ $labels.instance }} cannot connect to {{ $labels.proxy }}"
           description: "A member passes its health check but refuses connections. Check its log and its number of connections."
+          runbook_url: "book/local/components/nats-proxy.md#connect-errors"

@@ -12,7 +12,7 @@ groups:
         annotations:
           summary: "Nginx {{ $labels.instance }} is down"
           description: "Its exporter and its host are still up. Check its log, for example for a certificate that Nginx cannot read."
-          runbook_url: "book/local/README.md#nginxdown"
+          runbook_url: "book/local/components/nginx.md#instance-fails"
       - alert: NginxConnectionsDropped
         expr: "rate(nginx_connections_accepted{job=\"nginx\"}[5m]) - rate(nginx_connections_handled{job=\"nginx\"}[5m]) > 0"
         for: "5m"
@@ -21,3 +21,4 @@ groups:
         annotations:
           summary: "Nginx {{ $labels.instance }} is dropping connections"
           description: "A worker has no free connections. Raise `.connections(…)` on the component, or add an instance."
+          runbook_url: "book/local/components/nginx.md#connections-dropped"

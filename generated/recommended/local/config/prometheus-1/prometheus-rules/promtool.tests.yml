@@ -42,7 +42,7 @@ tests:
             exp_annotations:
               summary: "Alertmanager a is down"
               description: "The other members still send notifications; without any member, none are sent. Check its log on h: it does not start with an invalid configuration."
-              runbook_url: "book/local/README.md#alertmanagerdown"
+              runbook_url: "book/local/components/alertmanager.md#member-fails"
   - name: "alertmanager: AlertmanagerDown is silent"
     interval: "1m"
     input_series:
@@ -68,7 +68,7 @@ tests:
             exp_annotations:
               summary: "a still uses its old configuration"
               description: "It rejected the new configuration file, so new receivers get no notifications. Its log names the line."
-              runbook_url: "book/local/README.md#alertmanagerconfigreloadfailed"
+              runbook_url: "book/local/components/alertmanager.md#rejected"
   - name: "alertmanager: AlertmanagerConfigReloadFailed is silent"
     interval: "1m"
     input_series:
@@ -94,7 +94,7 @@ tests:
             exp_annotations:
               summary: "notifications through webhook fail"
               description: "A receiver rejects notifications, or is unreachable. The log of each member says why: most often an expired token or password. Until this is fixed, watch the alerts in the Alertmanager web UI."
-              runbook_url: "book/local/README.md#alertmanagernotificationsfailing"
+              runbook_url: "book/local/components/alertmanager.md#not-sent"
   - name: "alertmanager: AlertmanagerNotificationsFailing is silent"
     interval: "1m"
     input_series:
@@ -120,6 +120,7 @@ tests:
             exp_annotations:
               summary: "a does not see all Alertmanager members"
               description: "Members that do not see each other send notifications twice. Check that all members run, and that TCP and UDP pass between their cluster ports."
+              runbook_url: "book/local/components/alertmanager.md#members"
   - name: "alertmanager: AlertmanagerClusterSplit is silent"
     interval: "1m"
     input_series:
@@ -146,6 +147,7 @@ tests:
             exp_annotations:
               summary: "the backup repository is down"
               description: "No backups are made. PostgreSQL keeps working, and queues its WAL up to a limit until the repository is up again. Read the logs of a on h. If its host is lost, follow \"The backup repository or its host is lost\" in the runbook."
+              runbook_url: "book/local/components/backups.md#repository-lost"
   - name: "backups: BackupsDown is silent"
     interval: "1m"
     input_series:
@@ -155,14 +157,14 @@ tests:
       - eval_time: "4m"
         alertname: BackupsDown
         exp_alerts: []
-  - name: "backups: BackupsUntold fires"
+  - name: "backups: BackupsMetricsAbsent fires"
     interval: "1m"
     input_series:
       - series: "up{job=\"another\",instance=\"a\"}"
         values: "1x60"
     alert_rule_test:
       - eval_time: "17m"
-        alertname: BackupsUntold
+        alertname: BackupsMetricsAbsent
         exp_alerts:
           - exp_labels:
               job: backups
@@ -170,32 +172,33 @@ tests:
             exp_annotations:
               summary: "backup metrics are absent"
               description: "The metrics collector does not scrape the repository, so no other backup alert can fire. Compare the collector's scrape jobs with the file that was generated for it."
-  - name: "backups: BackupsUntold is silent"
+              runbook_url: "book/local/components/backups.md#no-metrics"
+  - name: "backups: BackupsMetricsAbsent is silent"
     interval: "1m"
     input_series:
       - series: "backup_last_proven_restore_timestamp_seconds{job=\"backups\",instance=\"a\",store=\"s\"}"
         values: "0x60"
     alert_rule_test:
       - eval_time: "17m"
-        alertname: BackupsUntold
+        alertname: BackupsMetricsAbsent
         exp_alerts: []
-  - name: "backups: BackupsUntold is silent"
+  - name: "backups: BackupsMetricsAbsent is silent"
     interval: "1m"
     input_series:
       - series: "up{job=\"backups\",instance=\"a\"}"
         values: "0x60"
     alert_rule_test:
       - eval_time: "17m"
-        alertname: BackupsUntold
+        alertname: BackupsMetricsAbsent
         exp_alerts: []
-  - name: "backups: BackupsRefused fires"
+  - name: "backups: BackupRepositoryUnusable fires"
     interval: "1m"
     input_series:
       - series: "backup_repository_ok{job=\"backups\",instance=\"a\"}"
         values: "0x60"
     alert_rule_test:
       - eval_time: "7m"
-        alertname: BackupsRefused
+        alertname: BackupRepositoryUnusable
         exp_alerts:
           - exp_labels:
               job: backups
@@ -204,15 +207,15 @@ tests:
             exp_annotations:
               summary: "the repository cannot take backups"
               description: "The passphrase, the bucket or its key is wrong, the bucket belongs to another target, or the disk is full. The logs of a say which, and what to do. Then follow \"A backup failed or is missing\" in the runbook."
-              runbook_url: "book/local/README.md#backupsrefused"
-  - name: "backups: BackupsRefused is silent"
+              runbook_url: "book/local/components/backups.md#not-made"
+  - name: "backups: BackupRepositoryUnusable is silent"
     interval: "1m"
     input_series:
       - series: "backup_repository_ok{job=\"backups\",instance=\"a\"}"
         values: "1x60"
     alert_rule_test:
       - eval_time: "7m"
-        alertname: BackupsRefused
+        alertname: BackupRepositoryUnusable
         exp_alerts: []
   - name: "backups: BackupsDiskFull fires"
     interval: "1m"
@@ -234,6 +237,7 @@ tests:
             exp_annotations:
               summary: "the backup disk has no space for three more backups of each store"
               description: "Without space, no more backups are made, and PostgreSQL queues its WAL. Enlarge the disk, or shorten the retention period with `.keep(…)`: the next backup then deletes the oldest. Do not delete files in the repository by hand, since newer backups depend on older ones."
+              runbook_url: "book/local/components/backups.md#disk-full"
   - name: "backups: BackupsDiskFull is silent"
     interval: "1m"
     input_series:
@@ -264,6 +268,7 @@ tests:
             exp_annotations:
               summary: "pg has no recent backup"
               description: "The schedule is: every 6h. The last run failed or did not start, or there has never been one. Follow \"A backup failed or is missing\" in the runbook."
+              runbook_url: "book/local/components/backups.md#not-made"
   - name: "backups: BackupLate is silent"
     interval: "1m"
     input_series:
@@ -292,6 +297,7 @@ tests:
             exp_annotations:
               summary: "the last backup of pg failed"
               description: "Older ones are still there, and the next run is at its usual time. Follow \"A backup failed or is missing\" in the runbook."
+              runbook_url: "book/local/components/backups.md#not-made"
   - name: "backups: BackupFailed is silent"
     interval: "1m"
     input_series:
@@ -303,14 +309,14 @@ tests:
       - eval_time: "17m"
         alertname: BackupFailed
         exp_alerts: []
-  - name: "backups: RestoreUnproven fires"
+  - name: "backups: RestoreTestOverdue fires"
     interval: "1m"
     input_series:
       - series: "backup_last_proven_restore_timestamp_seconds{job=\"backups\",instance=\"a\",store=\"pg\"}"
         values: "-615601x120"
     alert_rule_test:
       - eval_time: "62m"
-        alertname: RestoreUnproven
+        alertname: RestoreTestOverdue
         exp_alerts:
           - exp_labels:
               job: backups
@@ -320,16 +326,17 @@ tests:
             exp_annotations:
               summary: "the last restore test of pg failed or did not start"
               description: "Nobody knows whether its backups can be restored. The restore test schedule is: sunday 05:00. There may never have been one. Follow \"A restore test failed or missed the RPO\" in the runbook."
-  - name: "backups: RestoreUnproven is silent"
+              runbook_url: "book/local/components/backups.md#not-proven"
+  - name: "backups: RestoreTestOverdue is silent"
     interval: "1m"
     input_series:
       - series: "backup_last_proven_restore_timestamp_seconds{job=\"backups\",instance=\"a\",store=\"pg\"}"
         values: "0+60x120"
     alert_rule_test:
       - eval_time: "62m"
-        alertname: RestoreUnproven
+        alertname: RestoreTestOverdue
         exp_alerts: []
-  - name: "backups: RestoreFailed fires"
+  - name: "backups: RestoreTestFailed fires"
     interval: "1m"
     input_series:
       - series: "backup_last_proven_restore_timestamp_seconds{job=\"backups\",instance=\"a\",store=\"pg\"}"
@@ -338,7 +345,7 @@ tests:
         values: "11x60"
     alert_rule_test:
       - eval_time: "3m"
-        alertname: RestoreFailed
+        alertname: RestoreTestFailed
         exp_alerts:
           - exp_labels:
               job: backups
@@ -348,7 +355,8 @@ tests:
             exp_annotations:
               summary: "the last restore test of pg failed"
               description: "If its data were lost now, you might not be able to restore it. Follow \"A restore test failed or missed the RPO\" in the runbook."
-  - name: "backups: RestoreFailed is silent"
+              runbook_url: "book/local/components/backups.md#not-proven"
+  - name: "backups: RestoreTestFailed is silent"
     interval: "1m"
     input_series:
       - series: "backup_last_proven_restore_timestamp_seconds{job=\"backups\",instance=\"a\",store=\"pg\"}"
@@ -357,7 +365,7 @@ tests:
         values: "10x60"
     alert_rule_test:
       - eval_time: "3m"
-        alertname: RestoreFailed
+        alertname: RestoreTestFailed
         exp_alerts: []
   - name: "backups: BackupCorrupt fires"
     interval: "1m"
@@ -376,7 +384,7 @@ tests:
             exp_annotations:
               summary: "the newest backup of pg has corrupt pages"
               description: "They were read from the primary's disk, so the live data is damaged too. Follow \"A backup has corrupt pages\" in the runbook."
-              runbook_url: "book/local/README.md#backupcorrupt"
+              runbook_url: "book/local/components/backups.md#corrupt"
   - name: "backups: BackupCorrupt is silent"
     interval: "1m"
     input_series:
@@ -386,14 +394,14 @@ tests:
       - eval_time: "3m"
         alertname: BackupCorrupt
         exp_alerts: []
-  - name: "backups: RestoreLosesCopies fires"
+  - name: "backups: RestoreTestMissedRpo fires"
     interval: "1m"
     input_series:
       - series: "backup_restore_lost_seconds{job=\"backups\",instance=\"a\",store=\"redis\"}"
         values: "28861x60"
     alert_rule_test:
       - eval_time: "3m"
-        alertname: RestoreLosesCopies
+        alertname: RestoreTestMissedRpo
         exp_alerts:
           - exp_labels:
               job: backups
@@ -403,23 +411,24 @@ tests:
             exp_annotations:
               summary: "redis would have lost more than 8h"
               description: "The last restore test succeeded, but lacked more recent data than the RPO allows. Follow \"A restore test failed or missed the RPO\" in the runbook."
-  - name: "backups: RestoreLosesCopies is silent"
+              runbook_url: "book/local/components/backups.md#not-proven"
+  - name: "backups: RestoreTestMissedRpo is silent"
     interval: "1m"
     input_series:
       - series: "backup_restore_lost_seconds{job=\"backups\",instance=\"a\",store=\"redis\"}"
         values: "28860x60"
     alert_rule_test:
       - eval_time: "3m"
-        alertname: RestoreLosesCopies
+        alertname: RestoreTestMissedRpo
         exp_alerts: []
-  - name: "backups: RestoreLosesLog fires"
+  - name: "backups: RestoreTestMissedWalRpo fires"
     interval: "1m"
     input_series:
       - series: "backup_restore_lost_seconds{job=\"backups\",instance=\"a\",store=\"pg\"}"
         values: "121x60"
     alert_rule_test:
       - eval_time: "3m"
-        alertname: RestoreLosesLog
+        alertname: RestoreTestMissedWalRpo
         exp_alerts:
           - exp_labels:
               job: backups
@@ -429,23 +438,24 @@ tests:
             exp_annotations:
               summary: "pg would have lost more than 1m"
               description: "The last restore test succeeded, but lacked more recent data than the RPO allows. Follow \"A restore test failed or missed the RPO\" in the runbook."
-  - name: "backups: RestoreLosesLog is silent"
+              runbook_url: "book/local/components/backups.md#not-proven"
+  - name: "backups: RestoreTestMissedWalRpo is silent"
     interval: "1m"
     input_series:
       - series: "backup_restore_lost_seconds{job=\"backups\",instance=\"a\",store=\"pg\"}"
         values: "120x60"
     alert_rule_test:
       - eval_time: "3m"
-        alertname: RestoreLosesLog
+        alertname: RestoreTestMissedWalRpo
         exp_alerts: []
-  - name: "backups: ArchiveStands fires"
+  - name: "backups: WalArchivingStalled fires"
     interval: "1m"
     input_series:
       - series: "backup_archive_newest_timestamp_seconds{job=\"backups\",instance=\"a\",store=\"pg\"}"
         values: "-781x120"
     alert_rule_test:
       - eval_time: "17m"
-        alertname: ArchiveStands
+        alertname: WalArchivingStalled
         exp_alerts:
           - exp_labels:
               job: backups
@@ -455,24 +465,24 @@ tests:
             exp_annotations:
               summary: "WAL archiving of pg has stalled"
               description: "Its servers write a little all the time, and should archive WAL at least every 1m. If their data is lost now, everything since the last archived segment is lost. Follow \"WAL archiving is failing\" in the runbook."
-              runbook_url: "book/local/README.md#archivestands"
-  - name: "backups: ArchiveStands is silent"
+              runbook_url: "book/local/components/backups.md#cannot-send"
+  - name: "backups: WalArchivingStalled is silent"
     interval: "1m"
     input_series:
       - series: "backup_archive_newest_timestamp_seconds{job=\"backups\",instance=\"a\",store=\"pg\"}"
         values: "0+60x120"
     alert_rule_test:
       - eval_time: "17m"
-        alertname: ArchiveStands
+        alertname: WalArchivingStalled
         exp_alerts: []
-  - name: "backups: ArchiveHole fires"
+  - name: "backups: WalArchiveGap fires"
     interval: "1m"
     input_series:
       - series: "backup_archive_missing_segments{job=\"backups\",instance=\"a\",store=\"pg\"}"
         values: "13x60"
     alert_rule_test:
       - eval_time: "17m"
-        alertname: ArchiveHole
+        alertname: WalArchiveGap
         exp_alerts:
           - exp_labels:
               job: backups
@@ -482,16 +492,17 @@ tests:
             exp_annotations:
               summary: "the WAL archive of pg has a gap"
               description: "Point-in-time recovery past the gap needs a new backup. The repository has started one, which is not complete yet. If this lasts, follow \"A backup failed or is missing\" in the runbook."
-  - name: "backups: ArchiveHole is silent"
+              runbook_url: "book/local/components/backups.md#not-made"
+  - name: "backups: WalArchiveGap is silent"
     interval: "1m"
     input_series:
       - series: "backup_archive_missing_segments{job=\"backups\",instance=\"a\",store=\"pg\"}"
         values: "0x60"
     alert_rule_test:
       - eval_time: "17m"
-        alertname: ArchiveHole
+        alertname: WalArchiveGap
         exp_alerts: []
-  - name: "backups: BackupsCannotArchive fires"
+  - name: "backups: BackupsWalArchivingFailing fires"
     interval: "1m"
     input_series:
       - series: "pg_stat_archiver_failed_count{job=\"j\",instance=\"p\",server=\"s\"}"
@@ -500,7 +511,7 @@ tests:
         values: "7x60"
     alert_rule_test:
       - eval_time: "7m"
-        alertname: BackupsCannotArchive
+        alertname: BackupsWalArchivingFailing
         exp_alerts:
           - exp_labels:
               job: j
@@ -509,7 +520,8 @@ tests:
             exp_annotations:
               summary: "WAL archiving is failing on p"
               description: "PostgreSQL queues WAL on its own disk, up to a limit. WAL beyond that is dropped, which leaves a gap in the archive. Follow \"WAL archiving is failing\" in the runbook."
-  - name: "backups: BackupsCannotArchive is silent"
+              runbook_url: "book/local/components/backups.md#cannot-send"
+  - name: "backups: BackupsWalArchivingFailing is silent"
     interval: "1m"
     input_series:
       - series: "pg_stat_archiver_failed_count{job=\"j\",instance=\"p\",server=\"s\"}"
@@ -518,16 +530,16 @@ tests:
         values: "0+1x60"
     alert_rule_test:
       - eval_time: "7m"
-        alertname: BackupsCannotArchive
+        alertname: BackupsWalArchivingFailing
         exp_alerts: []
-  - name: "backups: RestoreTooSlow fires"
+  - name: "backups: RestoreTestMissedRto fires"
     interval: "1m"
     input_series:
       - series: "backup_restore_duration_seconds{job=\"backups\",instance=\"a\",store=\"pg\"}"
         values: "1801x60"
     alert_rule_test:
       - eval_time: "3m"
-        alertname: RestoreTooSlow
+        alertname: RestoreTestMissedRto
         exp_alerts:
           - exp_labels:
               job: backups
@@ -537,23 +549,24 @@ tests:
             exp_annotations:
               summary: "the last restore test of pg took longer than the claimed RTO"
               description: "A real restore would take at least as long. Follow \"A restore test failed or missed the RPO\" in the runbook."
-  - name: "backups: RestoreTooSlow is silent"
+              runbook_url: "book/local/components/backups.md#not-proven"
+  - name: "backups: RestoreTestMissedRto is silent"
     interval: "1m"
     input_series:
       - series: "backup_restore_duration_seconds{job=\"backups\",instance=\"a\",store=\"pg\"}"
         values: "1800x60"
     alert_rule_test:
       - eval_time: "3m"
-        alertname: RestoreTooSlow
+        alertname: RestoreTestMissedRto
         exp_alerts: []
-  - name: "backups: DataOutgrewRto fires"
+  - name: "backups: DataTooLargeForRto fires"
     interval: "1m"
     input_series:
       - series: "backup_data_bytes{job=\"backups\",instance=\"a\",store=\"pg\"}"
         values: "91226112001x60"
     alert_rule_test:
       - eval_time: "3m"
-        alertname: DataOutgrewRto
+        alertname: DataTooLargeForRto
         exp_alerts:
           - exp_labels:
               job: backups
@@ -563,14 +576,15 @@ tests:
             exp_annotations:
               summary: "pg has more data than can be restored within the claimed RTO"
               description: "Write the real size into `.data(…)` of the backups. `cargo xtask check` then says which RTO holds, and whether the disks suffice."
-  - name: "backups: DataOutgrewRto is silent"
+              runbook_url: "book/local/components/backups.md#not-proven"
+  - name: "backups: DataTooLargeForRto is silent"
     interval: "1m"
     input_series:
       - series: "backup_data_bytes{job=\"backups\",instance=\"a\",store=\"pg\"}"
         values: "91226112000x60"
     alert_rule_test:
       - eval_time: "3m"
-        alertname: DataOutgrewRto
+        alertname: DataTooLargeForRto
         exp_alerts: []
   - name: "billing: ServiceInstanceDown fires"
     interval: "1m"
@@ -590,7 +604,7 @@ tests:
             exp_annotations:
               summary: "Service instance a is down"
               description: "The other instances of billing keep serving. Check the instance's logs. It restarts automatically if its process exits."
-              runbook_url: "book/local/README.md#serviceinstancedown"
+              runbook_url: "book/local/components/billing.md#instance-lost"
   - name: "billing: ServiceInstanceDown is silent"
     interval: "1m"
     input_series:
@@ -617,7 +631,7 @@ tests:
             exp_annotations:
               summary: "Metrics for billing are not being scraped"
               description: "Until this is fixed, no other alert about billing can fire. Compare the running scrape jobs with the generated configuration."
-              runbook_url: "book/local/README.md#billingjobabsent"
+              runbook_url: "book/local/components/billing.md#not-scraped"
   - name: "billing: BillingJobAbsent is silent"
     interval: "1m"
     input_series:
@@ -644,7 +658,7 @@ tests:
             exp_annotations:
               summary: "Caddy a is down"
               description: "Meanwhile the edge sends requests to the Caddy of another host. Check the end of its log: it shows the line of a configuration error."
-              runbook_url: "book/local/README.md#caddydown"
+              runbook_url: "book/local/components/caddy.md#instance-fails"
   - name: "caddy: CaddyDown is silent"
     interval: "1m"
     input_series:
@@ -671,6 +685,7 @@ tests:
             exp_annotations:
               summary: "Caddy a has marked upstream 10.0.0.11:18100 as unhealthy"
               description: "Other instances of the service get its requests. Run the readiness check of the unhealthy instance, and read its log."
+              runbook_url: "book/local/components/caddy.md#bad-gateway"
   - name: "caddy: CaddyUpstreamUnhealthy is silent"
     interval: "1m"
     input_series:
@@ -700,7 +715,7 @@ tests:
             exp_annotations:
               summary: "more than 5 % of requests through Caddy a fail"
               description: "Its log shows the upstream and the cause of each failed request. If a service returns the errors itself, check that service's log."
-              runbook_url: "book/local/README.md#caddyerrors5xx"
+              runbook_url: "book/local/components/caddy.md#bad-gateway"
   - name: "caddy: CaddyErrors5xx is silent"
     interval: "1m"
     input_series:
@@ -732,6 +747,7 @@ tests:
             exp_annotations:
               summary: "responses through Caddy a are slow"
               description: "The 95th percentile of the time to first byte is above five seconds. Check the upstream services and their dependencies."
+              runbook_url: "book/local/components/caddy.md#slow"
   - name: "caddy: CaddyLatencyHigh is silent"
     interval: "1m"
     input_series:
@@ -761,7 +777,7 @@ tests:
             exp_annotations:
               summary: "ClickHouse a is down"
               description: "No logs are stored while it is down. Check its server log: a full volume or the memory limit stops it."
-              runbook_url: "book/local/README.md#clickhousedown"
+              runbook_url: "book/local/components/clickhouse.md#server-lost"
   - name: "clickhouse: ClickHouseDown is silent"
     interval: "1m"
     input_series:
@@ -787,6 +803,7 @@ tests:
             exp_annotations:
               summary: "ClickHouse is delaying inserts"
               description: "There are too many small parts: the writer must insert larger batches, at most once a second."
+              runbook_url: "book/local/components/clickhouse.md#too-many-parts"
   - name: "clickhouse: ClickHouseInsertsDelayed is silent"
     interval: "1m"
     input_series:
@@ -812,7 +829,7 @@ tests:
             exp_annotations:
               summary: "ClickHouse is rejecting inserts"
               description: "There are far too many small parts: the writer must insert larger batches. Rows that it cannot buffer are lost."
-              runbook_url: "book/local/README.md#clickhouseinsertsrejected"
+              runbook_url: "book/local/components/clickhouse.md#too-many-parts"
   - name: "clickhouse: ClickHouseInsertsRejected is silent"
     interval: "1m"
     input_series:
@@ -840,6 +857,7 @@ tests:
             exp_annotations:
               summary: "more than 10 % of ClickHouse queries fail"
               description: "`SELECT query, exception FROM system.query_log WHERE type > 2 ORDER BY event_time DESC LIMIT 10` lists them."
+              runbook_url: "book/local/components/clickhouse.md#queries-fail"
   - name: "clickhouse: ClickHouseQueriesFailing is silent"
     interval: "1m"
     input_series:
@@ -867,7 +885,7 @@ tests:
             exp_annotations:
               summary: "Consul a is down"
               description: "The catalogue still works while the servers have quorum. Instances on this server's host are missing from the catalogue until it is back. Check its log and its host."
-              runbook_url: "book/local/README.md#consulserverdown"
+              runbook_url: "book/local/components/consul.md#server-lost"
   - name: "consul: ConsulServerDown is silent"
     interval: "1m"
     input_series:
@@ -892,7 +910,7 @@ tests:
             exp_annotations:
               summary: "a Consul server is missing or lagging"
               description: "`consul operator raft list-peers` shows which server is missing. Without quorum, the catalogue cannot be updated."
-              runbook_url: "book/local/README.md#consulunhealthy"
+              runbook_url: "book/local/components/consul.md#server-lost"
   - name: "consul: ConsulUnhealthy is silent"
     interval: "1m"
     input_series:
@@ -902,14 +920,14 @@ tests:
       - eval_time: "3m"
         alertname: ConsulUnhealthy
         exp_alerts: []
-  - name: "consul: ConsulElections fires"
+  - name: "consul: ConsulLeaderChanges fires"
     interval: "1m"
     input_series:
       - series: "consul_raft_state_candidate{job=\"consul\",instance=\"a\"}"
         values: "0+2x60"
     alert_rule_test:
       - eval_time: "2m"
-        alertname: ConsulElections
+        alertname: ConsulLeaderChanges
         exp_alerts:
           - exp_labels:
               job: consul
@@ -918,14 +936,15 @@ tests:
             exp_annotations:
               summary: "Consul has frequent leader elections"
               description: "The leader's heartbeats arrive too late: check the servers' CPU, disk and network."
-  - name: "consul: ConsulElections is silent"
+              runbook_url: "book/local/components/consul.md#slow"
+  - name: "consul: ConsulLeaderChanges is silent"
     interval: "1m"
     input_series:
       - series: "consul_raft_state_candidate{job=\"consul\",instance=\"a\"}"
         values: "1x60"
     alert_rule_test:
       - eval_time: "2m"
-        alertname: ConsulElections
+        alertname: ConsulLeaderChanges
         exp_alerts: []
   - name: "consul: ConsulLeaderContactSlow fires"
     interval: "1m"
@@ -944,6 +963,7 @@ tests:
             exp_annotations:
               summary: "the Consul leader is slow to reach its followers"
               description: "Above 200 ms an election is likely: check the servers' CPU, disk and network."
+              runbook_url: "book/local/components/consul.md#slow"
   - name: "consul: ConsulLeaderContactSlow is silent"
     interval: "1m"
     input_series:
@@ -969,6 +989,7 @@ tests:
             exp_annotations:
               summary: "Consul a is down"
               description: "Instances on its host are missing from the catalogue while it is down. Check its log and its host."
+              runbook_url: "book/local/components/consul.md#agent-down"
   - name: "consul-agents: ConsulAgentDown is silent"
     interval: "1m"
     input_series:
@@ -995,7 +1016,7 @@ tests:
             exp_annotations:
               summary: "etcd a is down"
               description: "etcd works while the other members have quorum; one more failure may stop it. Check its log on h. If the member has lost its volume, replace it: see the runbook."
-              runbook_url: "book/local/README.md#etcdmemberdown"
+              runbook_url: "book/local/components/etcd.md#member-fails"
   - name: "etcd: EtcdMemberDown is silent"
     interval: "1m"
     input_series:
@@ -1020,7 +1041,7 @@ tests:
             exp_annotations:
               summary: "etcd has lost quorum"
               description: "No leader can be elected. The PostgreSQL primary usually keeps running while it reaches its replicas, but there is no failover. Restart the etcd members, first those that still have their volumes."
-              runbook_url: "book/local/README.md#etcdquorumlost"
+              runbook_url: "book/local/components/etcd.md#majority-fails"
   - name: "etcd: EtcdQuorumLost is silent"
     interval: "1m"
     input_series:
@@ -1048,7 +1069,7 @@ tests:
             exp_annotations:
               summary: "etcd a has no leader"
               description: "It serves neither reads nor writes. If no member has a leader, quorum is lost. If only this one has none, it is cut off from the others."
-              runbook_url: "book/local/README.md#etcdnoleader"
+              runbook_url: "book/local/components/etcd.md#majority-fails"
   - name: "etcd: EtcdNoLeader is silent"
     interval: "1m"
     input_series:
@@ -1074,6 +1095,7 @@ tests:
             exp_annotations:
               summary: "etcd a sees frequent leader changes"
               description: "Heartbeats arrive too late: check disk latency and CPU load on the etcd hosts, and the network latency between them."
+              runbook_url: "book/local/components/etcd.md#slow"
   - name: "etcd: EtcdLeaderChanges is silent"
     interval: "1m"
     input_series:
@@ -1103,6 +1125,7 @@ tests:
             exp_annotations:
               summary: "WAL fsync on etcd a takes more than 500 ms"
               description: "Latency above the election timeout causes leader elections. Find what else writes to that disk, and move it elsewhere."
+              runbook_url: "book/local/components/etcd.md#slow"
   - name: "etcd: EtcdWalFsyncSlow is silent"
     interval: "1m"
     input_series:
@@ -1132,7 +1155,7 @@ tests:
             exp_annotations:
               summary: "etcd a has used 80% of its quota"
               description: "Above the quota, all writes are rejected. Compact and defragment (`etcdctl compaction`, `etcdctl defrag`, one member at a time) as the runbook says, or raise `.quota(…)`."
-              runbook_url: "book/local/README.md#etcddatabasenearquota"
+              runbook_url: "book/local/components/etcd.md#quota"
   - name: "etcd: EtcdDatabaseNearQuota is silent"
     interval: "1m"
     input_series:
@@ -1160,6 +1183,7 @@ tests:
             exp_annotations:
               summary: "writes through etcd a fail"
               description: "The cause is an election or lost quorum. If it is neither, check its disk and the network."
+              runbook_url: "book/local/components/etcd.md#slow"
   - name: "etcd: EtcdProposalsFailing is silent"
     interval: "1m"
     input_series:
@@ -1169,7 +1193,7 @@ tests:
       - eval_time: "7m"
         alertname: EtcdProposalsFailing
         exp_alerts: []
-  - name: "etcd: EtcdMemberListDiffers fires"
+  - name: "etcd: EtcdUnexpectedMembers fires"
     interval: "1m"
     input_series:
       - series: "etcd_network_peer_sent_bytes_total{job=\"etcd\",To=\"1\"}"
@@ -1182,7 +1206,7 @@ tests:
         values: "0+9x60"
     alert_rule_test:
       - eval_time: "12m"
-        alertname: EtcdMemberListDiffers
+        alertname: EtcdUnexpectedMembers
         exp_alerts:
           - exp_labels:
               job: etcd
@@ -1190,8 +1214,8 @@ tests:
             exp_annotations:
               summary: "etcd lists more members than are described"
               description: "They count towards the quorum, so the cluster may not survive the loss of a host. `cargo xtask status` names them, and `cargo xtask rollout` removes them."
-              runbook_url: "book/local/README.md#etcdmemberlistdiffers"
-  - name: "etcd: EtcdMemberListDiffers is silent"
+              runbook_url: "book/local/components/etcd.md#unexpected-members"
+  - name: "etcd: EtcdUnexpectedMembers is silent"
     interval: "1m"
     input_series:
       - series: "etcd_network_peer_sent_bytes_total{job=\"etcd\",To=\"1\"}"
@@ -1204,7 +1228,7 @@ tests:
         values: "9x60"
     alert_rule_test:
       - eval_time: "12m"
-        alertname: EtcdMemberListDiffers
+        alertname: EtcdUnexpectedMembers
         exp_alerts: []
   - name: "etcd: EtcdQuorumAtRisk fires"
     interval: "1m"
@@ -1223,6 +1247,7 @@ tests:
             exp_annotations:
               summary: "etcd loses quorum if one more member fails"
               description: "Only a bare majority of its members is up. Recover the others before you restart anything else."
+              runbook_url: "book/local/components/etcd.md#member-fails"
   - name: "etcd: EtcdQuorumAtRisk is silent"
     interval: "1m"
     input_series:
@@ -1252,7 +1277,7 @@ tests:
             exp_annotations:
               summary: "a is not connected to any Alertmanager"
               description: "Its alerts are not delivered. Compare `alerting` in its configuration with the Alertmanager members. This alert was sent by another server."
-              runbook_url: "book/local/README.md#prometheusnoalertmanager"
+              runbook_url: "book/local/components/federation.md#no-alerts"
   - name: "federation: PrometheusNoAlertmanager is silent"
     interval: "1m"
     input_series:
@@ -1278,6 +1303,7 @@ tests:
             exp_annotations:
               summary: "a is dropping alert notifications"
               description: "Alertmanager is not responding, or is too slow. Check the Alertmanager members and the network path to them."
+              runbook_url: "book/local/components/federation.md#notifications-dropped"
   - name: "federation: PrometheusNotificationsDropped is silent"
     interval: "1m"
     input_series:
@@ -1304,6 +1330,7 @@ tests:
             exp_annotations:
               summary: "Prometheus a is down"
               description: "The servers that it federates keep scraping and alerting. Its own aggregates will have a gap. Check its log and its disk on h: a full volume stops it."
+              runbook_url: "book/local/components/federation.md#server-fails"
   - name: "federation: PrometheusDown fires"
     interval: "1m"
     input_series:
@@ -1320,6 +1347,7 @@ tests:
             exp_annotations:
               summary: "Prometheus a is down"
               description: "The servers that it federates keep scraping and alerting. Its own aggregates will have a gap. Check its log and its disk: a full volume stops it."
+              runbook_url: "book/local/components/federation.md#server-fails"
   - name: "federation: PrometheusDown is silent"
     interval: "1m"
     input_series:
@@ -1345,7 +1373,7 @@ tests:
             exp_annotations:
               summary: "a failed to reload its configuration"
               description: "It rejected the new files, so new targets and alerts are not in effect. Its log names the line. `cargo xtask verify` finds such a mistake before a rollout."
-              runbook_url: "book/local/README.md#prometheusconfigreloadfailed"
+              runbook_url: "book/local/components/federation.md#rejected"
   - name: "federation: PrometheusConfigReloadFailed is silent"
     interval: "1m"
     input_series:
@@ -1371,7 +1399,7 @@ tests:
             exp_annotations:
               summary: "rule evaluations are failing on a"
               description: "Their alerts cannot fire. The Rules page shows the error; most often two series match where one is expected."
-              runbook_url: "book/local/README.md#prometheusrulefailures"
+              runbook_url: "book/local/components/federation.md#no-alerts"
   - name: "federation: PrometheusRuleFailures is silent"
     interval: "1m"
     input_series:
@@ -1397,6 +1425,7 @@ tests:
             exp_annotations:
               summary: "TSDB compactions are failing on a"
               description: "Series stay in memory until it runs out. Check the free space on its volume, and its log."
+              runbook_url: "book/local/components/federation.md#compactions"
   - name: "federation: PrometheusCompactionsFailing is silent"
     interval: "1m"
     input_series:
@@ -1424,7 +1453,7 @@ tests:
             exp_annotations:
               summary: "Service instance a is down"
               description: "The other instances of gateway keep serving. Check the instance's logs. It restarts automatically if its process exits."
-              runbook_url: "book/local/README.md#serviceinstancedown"
+              runbook_url: "book/local/components/gateway.md#instance-lost"
   - name: "gateway: ServiceInstanceDown is silent"
     interval: "1m"
     input_series:
@@ -1451,7 +1480,7 @@ tests:
             exp_annotations:
               summary: "Metrics for gateway are not being scraped"
               description: "Until this is fixed, no other alert about gateway can fire. Compare the running scrape jobs with the generated configuration."
-              runbook_url: "book/local/README.md#gatewayjobabsent"
+              runbook_url: "book/local/components/gateway.md#not-scraped"
   - name: "gateway: GatewayJobAbsent is silent"
     interval: "1m"
     input_series:
@@ -1477,6 +1506,7 @@ tests:
             exp_annotations:
               summary: "Grafana a is down"
               description: "Its dashboards are unavailable; alerts do not depend on it. Check its log and its host."
+              runbook_url: "book/local/components/grafana.md#instance-lost"
   - name: "grafana: GrafanaDown is silent"
     interval: "1m"
     input_series:
@@ -1502,6 +1532,7 @@ tests:
             exp_annotations:
               summary: "datasource queries from a are failing"
               description: "The datasource is not responding. Check whether Prometheus is up. Until it is, choose another server at the top of the dashboard."
+              runbook_url: "book/local/components/grafana.md#queries-fail"
   - name: "grafana: GrafanaQueriesFail is silent"
     interval: "1m"
     input_series:
@@ -1528,7 +1559,7 @@ tests:
             exp_annotations:
               summary: "HAProxy a is down"
               description: "Applications on h cannot reach the database through it. Check its logs. It starts even without a database, so the most likely cause is an invalid configuration."
-              runbook_url: "book/local/README.md#haproxydown"
+              runbook_url: "book/local/components/haproxy.md#instance-fails"
   - name: "haproxy: HAProxyDown is silent"
     interval: "1m"
     input_series:
@@ -1557,6 +1588,7 @@ tests:
             exp_annotations:
               summary: "HAProxy a is at its connection limit for postgres_rw"
               description: "New connections through it wait 10 s, and then fail. Look for lock waits, and for an application that leaks connections."
+              runbook_url: "book/local/components/haproxy.md#connection-limit"
   - name: "haproxy: HAProxyBackendSaturated is silent"
     interval: "1m"
     input_series:
@@ -1586,7 +1618,7 @@ tests:
             exp_annotations:
               summary: "HAProxy a finds no PostgreSQL primary"
               description: "Writes wait and then fail. During a failover this lasts less than a minute. If it lasts longer, check whether the members have elected a primary, and whether this host can reach their REST port."
-              runbook_url: "book/local/README.md#haproxynoprimary"
+              runbook_url: "book/local/components/haproxy.md#writes-refused"
   - name: "haproxy: HAProxyNoPrimary is silent"
     interval: "1m"
     input_series:
@@ -1613,6 +1645,7 @@ tests:
             exp_annotations:
               summary: "HAProxy a finds no up-to-date PostgreSQL replica"
               description: "Meanwhile reads go to the primary, and a failover would lose data. Check the replication lag."
+              runbook_url: "book/local/components/haproxy.md#no-replica"
   - name: "haproxy: HAProxyNoReplica is silent"
     interval: "1m"
     input_series:
@@ -1641,7 +1674,7 @@ tests:
             exp_annotations:
               summary: "HAProxy a finds two PostgreSQL primaries (split brain) and refuses writes"
               description: "One of them is isolated and has not noticed. Find out which one holds the leader lock, and stop the other."
-              runbook_url: "book/local/README.md#haproxytwoprimaries"
+              runbook_url: "book/local/components/haproxy.md#writes-refused"
   - name: "haproxy: HAProxyTwoPrimaries is silent"
     interval: "1m"
     input_series:
@@ -1670,6 +1703,7 @@ tests:
             exp_annotations:
               summary: "clients of postgres_rw are queued at HAProxy a"
               description: "All connections that the database allows are in use. Look for long transactions before raising the limit."
+              runbook_url: "book/local/components/haproxy.md#overloaded"
   - name: "haproxy: HAProxyQueueing is silent"
     interval: "1m"
     input_series:
@@ -1697,6 +1731,7 @@ tests:
             exp_annotations:
               summary: "HAProxy a is near its connection limit"
               description: "Beyond `.max_connections(…)` clients wait. Look for applications that leak connections."
+              runbook_url: "book/local/components/haproxy.md#overloaded"
   - name: "haproxy: HAProxyConnectionLimit is silent"
     interval: "1m"
     input_series:
@@ -1725,6 +1760,7 @@ tests:
             exp_annotations:
               summary: "HAProxy a cannot connect to postgres_rw"
               description: "A member passes its health check but refuses connections. Check its log and its number of connections."
+              runbook_url: "book/local/components/haproxy.md#connect-errors"
   - name: "haproxy: HAProxyConnectErrors is silent"
     interval: "1m"
     input_series:
@@ -1752,7 +1788,7 @@ tests:
             exp_annotations:
               summary: "Service instance a is down"
               description: "The other instances of log keep serving. Check the instance's logs. It restarts automatically if its process exits."
-              runbook_url: "book/local/README.md#serviceinstancedown"
+              runbook_url: "book/local/components/log.md#instance-lost"
   - name: "log: ServiceInstanceDown is silent"
     interval: "1m"
     input_series:
@@ -1779,7 +1815,7 @@ tests:
             exp_annotations:
               summary: "Metrics for log are not being scraped"
               description: "Until this is fixed, no other alert about log can fire. Compare the running scrape jobs with the generated configuration."
-              runbook_url: "book/local/README.md#logjobabsent"
+              runbook_url: "book/local/components/log.md#not-scraped"
   - name: "log: LogJobAbsent is silent"
     interval: "1m"
     input_series:
@@ -1806,7 +1842,7 @@ tests:
             exp_annotations:
               summary: "HAProxy a is down"
               description: "Applications on h cannot reach its backends. Check its logs. It starts even without a healthy backend, so the most likely cause is an invalid configuration."
-              runbook_url: "book/local/README.md#haproxydown"
+              runbook_url: "book/local/components/nats-proxy.md#instance-fails"
   - name: "nats-proxy: HAProxyDown is silent"
     interval: "1m"
     input_series:
@@ -1816,14 +1852,14 @@ tests:
       - eval_time: "4m"
         alertname: HAProxyDown
         exp_alerts: []
-  - name: "nats-proxy: HAProxyNobodyServesNatsNats fires"
+  - name: "nats-proxy: HAProxyBackendDownNatsNats fires"
     interval: "1m"
     input_series:
       - series: "haproxy_backend_status{job=\"nats-proxy\",instance=\"a\",proxy=\"nats-nats\",state=\"UP\"}"
         values: "0x60"
     alert_rule_test:
       - eval_time: "3m"
-        alertname: HAProxyNobodyServesNatsNats
+        alertname: HAProxyBackendDownNatsNats
         exp_alerts:
           - exp_labels:
               job: nats-proxy
@@ -1834,15 +1870,15 @@ tests:
             exp_annotations:
               summary: "HAProxy a has no healthy nats backend"
               description: "Clients go to any member that still accepts connections, or are refused. Check whether nats runs, and whether  can reach it."
-              runbook_url: "book/local/README.md#haproxynobodyservesnatsnats"
-  - name: "nats-proxy: HAProxyNobodyServesNatsNats is silent"
+              runbook_url: "book/local/components/nats-proxy.md#no-backend"
+  - name: "nats-proxy: HAProxyBackendDownNatsNats is silent"
     interval: "1m"
     input_series:
       - series: "haproxy_backend_status{job=\"nats-proxy\",instance=\"a\",proxy=\"nats-nats\",state=\"UP\"}"
         values: "1x60"
     alert_rule_test:
       - eval_time: "3m"
-        alertname: HAProxyNobodyServesNatsNats
+        alertname: HAProxyBackendDownNatsNats
         exp_alerts: []
   - name: "nats-proxy: HAProxyQueueing fires"
     interval: "1m"
@@ -1861,6 +1897,7 @@ tests:
             exp_annotations:
               summary: "clients of postgres_rw are queued at HAProxy a"
               description: "All connections that the database allows are in use. Look for long transactions before raising the limit."
+              runbook_url: "book/local/components/nats-proxy.md#overloaded"
   - name: "nats-proxy: HAProxyQueueing is silent"
     interval: "1m"
     input_series:
@@ -1888,6 +1925,7 @@ tests:
             exp_annotations:
               summary: "HAProxy a is near its connection limit"
               description: "Beyond `.max_connections(…)` clients wait. Look for applications that leak connections."
+              runbook_url: "book/local/components/nats-proxy.md#overloaded"
   - name: "nats-proxy: HAProxyConnectionLimit is silent"
     interval: "1m"
     input_series:
@@ -1916,6 +1954,7 @@ tests:
             exp_annotations:
               summary: "HAProxy a cannot connect to postgres_rw"
               description: "A member passes its health check but refuses connections. Check its log and its number of connections."
+              runbook_url: "book/local/components/nats-proxy.md#connect-errors"
   - name: "nats-proxy: HAProxyConnectErrors is silent"
     interval: "1m"
     input_series:
@@ -1942,6 +1981,7 @@ tests:
             exp_annotations:
               summary: "NATS a is not monitored"
               description: "The exporter on h is down, so a failure of this server would go unnoticed. Check its log."
+              runbook_url: "book/local/components/nats.md#exporter-down"
   - name: "nats: NatsExporterDown is silent"
     interval: "1m"
     input_series:
@@ -1951,14 +1991,14 @@ tests:
       - eval_time: "4m"
         alertname: NatsExporterDown
         exp_alerts: []
-  - name: "nats: NatsServerGone fires"
+  - name: "nats: NatsServerDown fires"
     interval: "1m"
     input_series:
       - series: "up{job=\"nats\",instance=\"a\",host=\"h\"}"
         values: "1x60"
     alert_rule_test:
       - eval_time: "4m"
-        alertname: NatsServerGone
+        alertname: NatsServerDown
         exp_alerts:
           - exp_labels:
               job: nats
@@ -1968,8 +2008,8 @@ tests:
             exp_annotations:
               summary: "NATS a is down"
               description: "Clients have moved to the other servers, if there are any. Streams work while a majority of their replicas is online. Check its log on h."
-              runbook_url: "book/local/README.md#natsservergone"
-  - name: "nats: NatsServerGone is silent"
+              runbook_url: "book/local/components/nats.md#server-fails"
+  - name: "nats: NatsServerDown is silent"
     interval: "1m"
     input_series:
       - series: "up{job=\"nats\",instance=\"a\",host=\"h\"}"
@@ -1978,7 +2018,7 @@ tests:
         values: "0x60"
     alert_rule_test:
       - eval_time: "4m"
-        alertname: NatsServerGone
+        alertname: NatsServerDown
         exp_alerts: []
   - name: "nats: NatsUnhealthy fires"
     interval: "1m"
@@ -1996,7 +2036,7 @@ tests:
             exp_annotations:
               summary: "NATS a is unhealthy"
               description: "`/healthz` on its monitoring port shows why. Usually JetStream has no leader yet, or a stream is not current. Do not restart other servers until it is healthy."
-              runbook_url: "book/local/README.md#natsunhealthy"
+              runbook_url: "book/local/components/nats.md#server-fails"
   - name: "nats: NatsUnhealthy is silent"
     interval: "1m"
     input_series:
@@ -2023,6 +2063,7 @@ tests:
             exp_annotations:
               summary: "NATS a is disconnecting slow consumers"
               description: "These clients lose any messages that are not stored in a stream. The server's log names the clients."
+              runbook_url: "book/local/components/nats.md#slow-consumers"
   - name: "nats: NatsSlowConsumers is silent"
     interval: "1m"
     input_series:
@@ -2034,14 +2075,14 @@ tests:
       - eval_time: "3m"
         alertname: NatsSlowConsumers
         exp_alerts: []
-  - name: "nats: JetStreamDisabled fires"
+  - name: "nats: NatsJetStreamDisabled fires"
     interval: "1m"
     input_series:
       - series: "jetstream_server_jetstream_disabled{job=\"nats\",instance=\"a\",cluster=\"c\"}"
         values: "1x60"
     alert_rule_test:
       - eval_time: "3m"
-        alertname: JetStreamDisabled
+        alertname: NatsJetStreamDisabled
         exp_alerts:
           - exp_labels:
               job: nats
@@ -2050,17 +2091,17 @@ tests:
             exp_annotations:
               summary: "NATS a has disabled JetStream"
               description: "Its store is corrupt or its disk is full; check its log. If you empty its store, the server resynchronizes its replicas from the others."
-              runbook_url: "book/local/README.md#jetstreamdisabled"
-  - name: "nats: JetStreamDisabled is silent"
+              runbook_url: "book/local/components/nats.md#disabled"
+  - name: "nats: NatsJetStreamDisabled is silent"
     interval: "1m"
     input_series:
       - series: "jetstream_server_jetstream_disabled{job=\"nats\",instance=\"a\",cluster=\"c\"}"
         values: "0x60"
     alert_rule_test:
       - eval_time: "3m"
-        alertname: JetStreamDisabled
+        alertname: NatsJetStreamDisabled
         exp_alerts: []
-  - name: "nats: JetStreamStorageFull fires"
+  - name: "nats: NatsJetStreamStorageFull fires"
     interval: "1m"
     input_series:
       - series: "gnatsd_varz_jetstream_stats_storage{job=\"nats\",instance=\"a\",server_id=\"s\"}"
@@ -2069,7 +2110,7 @@ tests:
         values: "100x60"
     alert_rule_test:
       - eval_time: "7m"
-        alertname: JetStreamStorageFull
+        alertname: NatsJetStreamStorageFull
         exp_alerts:
           - exp_labels:
               job: nats
@@ -2079,7 +2120,8 @@ tests:
             exp_annotations:
               summary: "NATS a uses more than 85% of its JetStream storage"
               description: "When it is full, publishing fails. Raise `.max_file_store(…)`. Lowering `.max_bytes(…)` of a stream deletes messages."
-  - name: "nats: JetStreamStorageFull is silent"
+              runbook_url: "book/local/components/nats.md#storage-full"
+  - name: "nats: NatsJetStreamStorageFull is silent"
     interval: "1m"
     input_series:
       - series: "gnatsd_varz_jetstream_stats_storage{job=\"nats\",instance=\"a\",server_id=\"s\"}"
@@ -2088,16 +2130,16 @@ tests:
         values: "100x60"
     alert_rule_test:
       - eval_time: "7m"
-        alertname: JetStreamStorageFull
+        alertname: NatsJetStreamStorageFull
         exp_alerts: []
-  - name: "nats: JetStreamConsumerBacklog fires"
+  - name: "nats: NatsConsumerBacklog fires"
     interval: "1m"
     input_series:
       - series: "jetstream_consumer_num_pending{job=\"nats\",instance=\"a\",stream_name=\"S\",consumer_name=\"c\",is_consumer_leader=\"true\"}"
         values: "20000x60"
     alert_rule_test:
       - eval_time: "12m"
-        alertname: JetStreamConsumerBacklog
+        alertname: NatsConsumerBacklog
         exp_alerts:
           - exp_labels:
               job: nats
@@ -2107,23 +2149,24 @@ tests:
             exp_annotations:
               summary: "consumer c of stream S has a large backlog"
               description: "It reads more slowly than messages are published, or not at all. Check that its application is running."
-  - name: "nats: JetStreamConsumerBacklog is silent"
+              runbook_url: "book/local/components/nats.md#slow-consumers"
+  - name: "nats: NatsConsumerBacklog is silent"
     interval: "1m"
     input_series:
       - series: "jetstream_consumer_num_pending{job=\"nats\",instance=\"a\",stream_name=\"S\",consumer_name=\"c\",is_consumer_leader=\"true\"}"
         values: "5x60"
     alert_rule_test:
       - eval_time: "12m"
-        alertname: JetStreamConsumerBacklog
+        alertname: NatsConsumerBacklog
         exp_alerts: []
-  - name: "nats: JetStreamNoMetaLeader fires"
+  - name: "nats: NatsJetStreamNoMetaLeader fires"
     interval: "1m"
     input_series:
       - series: "jetstream_server_total_streams{job=\"nats\",instance=\"a\",cluster=\"c\",is_meta_leader=\"false\"}"
         values: "3x60"
     alert_rule_test:
       - eval_time: "4m"
-        alertname: JetStreamNoMetaLeader
+        alertname: NatsJetStreamNoMetaLeader
         exp_alerts:
           - exp_labels:
               job: nats
@@ -2132,24 +2175,24 @@ tests:
             exp_annotations:
               summary: "NATS cluster c has no JetStream meta leader"
               description: "Streams cannot be created or moved, and a stream that loses its leader gets no new one. A majority of the servers is down, or the servers cannot reach each other."
-              runbook_url: "book/local/README.md#jetstreamnometaleader"
-  - name: "nats: JetStreamNoMetaLeader is silent"
+              runbook_url: "book/local/components/nats.md#majority-lost"
+  - name: "nats: NatsJetStreamNoMetaLeader is silent"
     interval: "1m"
     input_series:
       - series: "jetstream_server_total_streams{job=\"nats\",instance=\"a\",cluster=\"c\",is_meta_leader=\"true\"}"
         values: "3x60"
     alert_rule_test:
       - eval_time: "4m"
-        alertname: JetStreamNoMetaLeader
+        alertname: NatsJetStreamNoMetaLeader
         exp_alerts: []
-  - name: "nats: NATSClusterSizeChanged fires"
+  - name: "nats: NatsRoutesMissing fires"
     interval: "1m"
     input_series:
       - series: "gnatsd_varz_remotes{job=\"nats\",instance=\"a\",server_id=\"s\"}"
         values: "1x60"
     alert_rule_test:
       - eval_time: "4m"
-        alertname: NATSClusterSizeChanged
+        alertname: NatsRoutesMissing
         exp_alerts:
           - exp_labels:
               job: nats
@@ -2158,17 +2201,17 @@ tests:
             exp_annotations:
               summary: "NATS a is not connected to all other servers"
               description: "A server is down, or there is a network partition. Streams work while a majority is connected. Check which server is missing from the routes of the others."
-              runbook_url: "book/local/README.md#natsclustersizechanged"
-  - name: "nats: NATSClusterSizeChanged is silent"
+              runbook_url: "book/local/components/nats.md#server-fails"
+  - name: "nats: NatsRoutesMissing is silent"
     interval: "1m"
     input_series:
       - series: "gnatsd_varz_remotes{job=\"nats\",instance=\"a\",server_id=\"s\"}"
         values: "2x60"
     alert_rule_test:
       - eval_time: "4m"
-        alertname: NATSClusterSizeChanged
+        alertname: NatsRoutesMissing
         exp_alerts: []
-  - name: "nats: JetStreamStreamAlmostFull fires"
+  - name: "nats: NatsStreamAlmostFull fires"
     interval: "1m"
     input_series:
       - series: "jetstream_stream_total_bytes{job=\"nats\",instance=\"a\",stream_name=\"KV_a\"}"
@@ -2177,7 +2220,7 @@ tests:
         values: "100x60"
     alert_rule_test:
       - eval_time: "3m"
-        alertname: JetStreamStreamAlmostFull
+        alertname: NatsStreamAlmostFull
         exp_alerts:
           - exp_labels:
               job: nats
@@ -2186,7 +2229,8 @@ tests:
             exp_annotations:
               summary: "stream KV_a is more than 80% full"
               description: "When it is full, it rejects writes. Check that its consumers are running, or raise its `.max_bytes(…)`."
-  - name: "nats: JetStreamStreamAlmostFull is silent"
+              runbook_url: "book/local/components/nats.md#stream-full"
+  - name: "nats: NatsStreamAlmostFull is silent"
     interval: "1m"
     input_series:
       - series: "jetstream_stream_total_bytes{job=\"nats\",instance=\"a\",stream_name=\"KV_a\"}"
@@ -2195,9 +2239,9 @@ tests:
         values: "100x60"
     alert_rule_test:
       - eval_time: "3m"
-        alertname: JetStreamStreamAlmostFull
+        alertname: NatsStreamAlmostFull
         exp_alerts: []
-  - name: "nats: JetStreamUnreadMessagesAtRisk fires"
+  - name: "nats: NatsUnreadMessagesAtRisk fires"
     interval: "1m"
     input_series:
       - series: "jetstream_stream_total_bytes{job=\"nats\",instance=\"a\",stream_name=\"app:log\"}"
@@ -2212,7 +2256,7 @@ tests:
         values: "8x60"
     alert_rule_test:
       - eval_time: "3m"
-        alertname: JetStreamUnreadMessagesAtRisk
+        alertname: NatsUnreadMessagesAtRisk
         exp_alerts:
           - exp_labels:
               job: nats
@@ -2221,7 +2265,8 @@ tests:
             exp_annotations:
               summary: "stream app:log is almost full of unread messages"
               description: "When it is full, it deletes its oldest messages or rejects new ones. Check that its consumers are running, or raise its limit."
-  - name: "nats: JetStreamUnreadMessagesAtRisk is silent"
+              runbook_url: "book/local/components/nats.md#stream-full"
+  - name: "nats: NatsUnreadMessagesAtRisk is silent"
     interval: "1m"
     input_series:
       - series: "jetstream_stream_total_bytes{job=\"nats\",instance=\"a\",stream_name=\"app:log\"}"
@@ -2236,7 +2281,7 @@ tests:
         values: "1x60"
     alert_rule_test:
       - eval_time: "3m"
-        alertname: JetStreamUnreadMessagesAtRisk
+        alertname: NatsUnreadMessagesAtRisk
         exp_alerts: []
   - name: "nginx: NginxDown fires"
     interval: "1m"
@@ -2254,7 +2299,7 @@ tests:
             exp_annotations:
               summary: "Nginx x is down"
               description: "Its exporter and its host are still up. Check its log, for example for a certificate that Nginx cannot read."
-              runbook_url: "book/local/README.md#nginxdown"
+              runbook_url: "book/local/components/nginx.md#instance-fails"
   - name: "nginx: NginxDown is silent"
     interval: "1m"
     input_series:
@@ -2282,6 +2327,7 @@ tests:
             exp_annotations:
               summary: "Nginx x is dropping connections"
               description: "A worker has no free connections. Raise `.connections(…)` on the component, or add an instance."
+              runbook_url: "book/local/components/nginx.md#connections-dropped"
   - name: "nginx: NginxConnectionsDropped is silent"
     interval: "1m"
     input_series:
@@ -2310,7 +2356,7 @@ tests:
             exp_annotations:
               summary: "host h is not reporting metrics"
               description: "The host is down or cut off, or its node exporter has failed. Other alerts about it are not sent meanwhile. `cargo xtask status` shows what still serves."
-              runbook_url: "book/local/README.md#hostdown"
+              runbook_url: "book/local/components/node-exporter.md#host-down"
   - name: "node-exporter: HostDown is silent"
     interval: "1m"
     input_series:
@@ -2344,7 +2390,7 @@ tests:
             exp_annotations:
               summary: "/ on h is full"
               description: "Stores there refuse writes or stop. Other alerts about this host are not sent meanwhile."
-              runbook_url: "book/local/README.md#hostdiskexhausted"
+              runbook_url: "book/local/components/node-exporter.md#disk-full"
   - name: "node-exporter: HostDiskExhausted is silent"
     interval: "1m"
     input_series:
@@ -2382,7 +2428,7 @@ tests:
             exp_annotations:
               summary: "/ on h has less than 10 % free disk space"
               description: "A full disk stops databases and message queues at once. Find what is growing with `du -xh -d 2 /`: logs, unused images, WAL retained for a replica that is gone."
-              runbook_url: "book/local/README.md#hostdiskfull"
+              runbook_url: "book/local/components/node-exporter.md#disk-full"
   - name: "node-exporter: HostDiskFull is silent"
     interval: "1m"
     input_series:
@@ -2396,7 +2442,7 @@ tests:
       - eval_time: "12m"
         alertname: HostDiskFull
         exp_alerts: []
-  - name: "node-exporter: HostDiskFillsInADay fires"
+  - name: "node-exporter: HostDiskFillingUp fires"
     interval: "1m"
     input_series:
       - series: "node_filesystem_avail_bytes{job=\"node-exporter\",instance=\"a\",host=\"h\",device=\"/dev/vda\",fstype=\"ext4\",mountpoint=\"/\"}"
@@ -2405,7 +2451,7 @@ tests:
         values: "100x120"
     alert_rule_test:
       - eval_time: "62m"
-        alertname: HostDiskFillsInADay
+        alertname: HostDiskFillingUp
         exp_alerts:
           - exp_labels:
               job: node-exporter
@@ -2418,7 +2464,8 @@ tests:
             exp_annotations:
               summary: "/ on h will be full within a day at this rate"
               description: "Find what is growing with `du -xh -d 2 /` before it is urgent."
-  - name: "node-exporter: HostDiskFillsInADay is silent"
+              runbook_url: "book/local/components/node-exporter.md#disk-full"
+  - name: "node-exporter: HostDiskFillingUp is silent"
     interval: "1m"
     input_series:
       - series: "node_filesystem_avail_bytes{job=\"node-exporter\",instance=\"a\",host=\"h\",device=\"/dev/vda\",fstype=\"ext4\",mountpoint=\"/\"}"
@@ -2427,7 +2474,7 @@ tests:
         values: "100x120"
     alert_rule_test:
       - eval_time: "62m"
-        alertname: HostDiskFillsInADay
+        alertname: HostDiskFillingUp
         exp_alerts: []
   - name: "node-exporter: HostInodesLow fires"
     interval: "1m"
@@ -2451,6 +2498,7 @@ tests:
             exp_annotations:
               summary: "/ on h is running out of inodes"
               description: "Look for a folder with very many small files: `find / -xdev -type d -size +1M`."
+              runbook_url: "book/local/components/node-exporter.md#inodes"
   - name: "node-exporter: HostInodesLow is silent"
     interval: "1m"
     input_series:
@@ -2480,7 +2528,7 @@ tests:
             exp_annotations:
               summary: "/dev/vda on h is read-only"
               description: "The kernel remounted it read-only after disk errors: see `dmesg`. Move the programs to another host, then check or replace the disk."
-              runbook_url: "book/local/README.md#hostdiskreadonly"
+              runbook_url: "book/local/components/node-exporter.md#disk-readonly"
   - name: "node-exporter: HostDiskReadonly is silent"
     interval: "1m"
     input_series:
@@ -2509,6 +2557,7 @@ tests:
             exp_annotations:
               summary: "h has less than 10 % of its memory available"
               description: "The OOM killer kills processes when memory runs out. Compare each member's usage with its limit. The cause may also be a process outside the cluster."
+              runbook_url: "book/local/components/node-exporter.md#memory"
   - name: "node-exporter: HostMemoryLow is silent"
     interval: "1m"
     input_series:
@@ -2537,6 +2586,7 @@ tests:
             exp_annotations:
               summary: "CPU usage on h has been above 90 % for 15 minutes"
               description: "Elections and health checks are delayed, and healthy members are treated as failed. Find the busy processes with `top`."
+              runbook_url: "book/local/components/node-exporter.md#cpu"
   - name: "node-exporter: HostCpuBusy is silent"
     interval: "1m"
     input_series:
@@ -2546,14 +2596,14 @@ tests:
       - eval_time: "17m"
         alertname: HostCpuBusy
         exp_alerts: []
-  - name: "node-exporter: HostKilledForMemory fires"
+  - name: "node-exporter: HostOomKill fires"
     interval: "1m"
     input_series:
       - series: "node_vmstat_oom_kill{job=\"node-exporter\",instance=\"a\",host=\"h\"}"
         values: "0+1x60"
     alert_rule_test:
       - eval_time: "3m"
-        alertname: HostKilledForMemory
+        alertname: HostOomKill
         exp_alerts:
           - exp_labels:
               job: node-exporter
@@ -2563,14 +2613,15 @@ tests:
             exp_annotations:
               summary: "the OOM killer killed a process on h"
               description: "`dmesg` says which one. A container that reached its limit restarts automatically. Raise the limit, or find out what uses the memory."
-  - name: "node-exporter: HostKilledForMemory is silent"
+              runbook_url: "book/local/components/node-exporter.md#memory"
+  - name: "node-exporter: HostOomKill is silent"
     interval: "1m"
     input_series:
       - series: "node_vmstat_oom_kill{job=\"node-exporter\",instance=\"a\",host=\"h\"}"
         values: "3x60"
     alert_rule_test:
       - eval_time: "3m"
-        alertname: HostKilledForMemory
+        alertname: HostOomKill
         exp_alerts: []
   - name: "node-exporter: HostClockUnsynchronised fires"
     interval: "1m"
@@ -2589,6 +2640,7 @@ tests:
             exp_annotations:
               summary: "the clock of h is not synchronised"
               description: "Certificates, leases and the order of log lines depend on it. Check the time service: `timedatectl`, `chronyc tracking`."
+              runbook_url: "book/local/components/node-exporter.md#clock"
   - name: "node-exporter: HostClockUnsynchronised is silent"
     interval: "1m"
     input_series:
@@ -2615,6 +2667,7 @@ tests:
             exp_annotations:
               summary: "the clock of h is off by more than 50 ms"
               description: "Check its time service with `chronyc sources`. It may be synchronised to a server whose time is wrong."
+              runbook_url: "book/local/components/node-exporter.md#clock"
   - name: "node-exporter: HostClockSkew is silent"
     interval: "1m"
     input_series:
@@ -2624,7 +2677,7 @@ tests:
       - eval_time: "12m"
         alertname: HostClockSkew
         exp_alerts: []
-  - name: "node-exporter: HostConnectionsTracked fires"
+  - name: "node-exporter: HostConntrackNearLimit fires"
     interval: "1m"
     input_series:
       - series: "node_nf_conntrack_entries{job=\"node-exporter\",instance=\"a\",host=\"h\"}"
@@ -2633,7 +2686,7 @@ tests:
         values: "100x60"
     alert_rule_test:
       - eval_time: "7m"
-        alertname: HostConnectionsTracked
+        alertname: HostConntrackNearLimit
         exp_alerts:
           - exp_labels:
               job: node-exporter
@@ -2643,7 +2696,8 @@ tests:
             exp_annotations:
               summary: "the conntrack table on h is almost full"
               description: "New connections are dropped silently when the table is full. Raise `net.netfilter.nf_conntrack_max`, or find the program that opens so many: `conntrack -L | awk '{print $5}' | sort | uniq -c | sort -rn | head`."
-  - name: "node-exporter: HostConnectionsTracked is silent"
+              runbook_url: "book/local/components/node-exporter.md#conntrack"
+  - name: "node-exporter: HostConntrackNearLimit is silent"
     interval: "1m"
     input_series:
       - series: "node_nf_conntrack_entries{job=\"node-exporter\",instance=\"a\",host=\"h\"}"
@@ -2652,7 +2706,7 @@ tests:
         values: "100x60"
     alert_rule_test:
       - eval_time: "7m"
-        alertname: HostConnectionsTracked
+        alertname: HostConntrackNearLimit
         exp_alerts: []
   - name: "node-exporter: HostRaidDegraded fires"
     interval: "1m"
@@ -2673,6 +2727,7 @@ tests:
             exp_annotations:
               summary: "RAID md0 on h is degraded"
               description: "The next disk that fails may take its data. `cat /proc/mdstat` on the host shows which one is missing."
+              runbook_url: "book/local/components/node-exporter.md#raid"
   - name: "node-exporter: HostRaidDegraded is silent"
     interval: "1m"
     input_series:
@@ -2701,7 +2756,7 @@ tests:
             exp_annotations:
               summary: "Patroni a is down"
               description: "PostgreSQL may still run there without it. If it was the primary, another member has taken over or is about to. Check its log on h."
-              runbook_url: "book/local/README.md#patronidown"
+              runbook_url: "book/local/components/pg.md#member-down"
   - name: "pg: PatroniDown is silent"
     interval: "1m"
     input_series:
@@ -2729,7 +2784,7 @@ tests:
             exp_annotations:
               summary: "PostgreSQL s has no primary"
               description: "All writes fail. Check whether etcd has quorum, and run `patronictl list`."
-              runbook_url: "book/local/README.md#patroninoleader"
+              runbook_url: "book/local/components/pg.md#primary-fails"
   - name: "pg: PatroniNoLeader is silent"
     interval: "1m"
     input_series:
@@ -2772,7 +2827,7 @@ tests:
             exp_annotations:
               summary: "PostgreSQL s has two primaries (split brain)"
               description: "One of them is isolated. `patronictl list` on a member that reaches etcd names the right one; stop the other."
-              runbook_url: "book/local/README.md#patronitwoleaders"
+              runbook_url: "book/local/components/pg.md#two-primaries"
   - name: "pg: PatroniTwoLeaders is silent"
     interval: "1m"
     input_series:
@@ -2802,7 +2857,7 @@ tests:
             exp_annotations:
               summary: "PostgreSQL is not running on a"
               description: "Patroni is still cloning the primary, or cannot start PostgreSQL: its log says which. To reinitialize a damaged member, use `patronictl reinit`."
-              runbook_url: "book/local/README.md#patronipostgresdown"
+              runbook_url: "book/local/components/pg.md#member-down"
   - name: "pg: PatroniPostgresDown is silent"
     interval: "1m"
     input_series:
@@ -2832,6 +2887,7 @@ tests:
             exp_annotations:
               summary: "replica a is not streaming from the primary"
               description: "It falls behind, and the primary retains only a limited amount of WAL. Check its log: if WAL that it needs has been removed, and it restores none from an archive, reinitialize it with `patronictl reinit`."
+              runbook_url: "book/local/components/pg.md#replica-lags"
   - name: "pg: PatroniReplicaNotStreaming is silent"
     interval: "1m"
     input_series:
@@ -2865,6 +2921,7 @@ tests:
             exp_annotations:
               summary: "replication lag of a is above 64 MiB"
               description: "Reads from it are stale, and it cannot be promoted. Check its disk, and look for long-running queries."
+              runbook_url: "book/local/components/pg.md#replica-lags"
   - name: "pg: PatroniReplicaLagBytes is silent"
     interval: "1m"
     input_series:
@@ -2896,7 +2953,7 @@ tests:
             exp_annotations:
               summary: "Patroni a has not reached etcd for a minute"
               description: "The primary usually keeps running while it reaches all members. There is no failover, and a demoted primary returns only with etcd. Check etcd and the network to it."
-              runbook_url: "book/local/README.md#patronidcsstale"
+              runbook_url: "book/local/components/pg.md#store-unreachable"
   - name: "pg: PatroniDcsStale is silent"
     interval: "1m"
     input_series:
@@ -2922,7 +2979,7 @@ tests:
             exp_annotations:
               summary: "PostgreSQL s runs without etcd"
               description: "Failsafe mode is active: writes stop if any member fails. Recover etcd; restart nothing else."
-              runbook_url: "book/local/README.md#patronifailsafeactive"
+              runbook_url: "book/local/components/pg.md#store-unreachable"
   - name: "pg: PatroniFailsafeActive is silent"
     interval: "1m"
     input_series:
@@ -2948,6 +3005,7 @@ tests:
             exp_annotations:
               summary: "automatic failover of PostgreSQL s is paused"
               description: "It was probably paused for maintenance. `patronictl resume` turns it on again."
+              runbook_url: "book/local/components/pg.md#paused"
   - name: "pg: PatroniPaused is silent"
     interval: "1m"
     input_series:
@@ -2975,6 +3033,7 @@ tests:
             exp_annotations:
               summary: "a has settings that need a restart"
               description: "Run `patronictl restart`, replicas first."
+              runbook_url: "book/local/components/pg.md#pending-restart"
   - name: "pg: PatroniPendingRestart is silent"
     interval: "1m"
     input_series:
@@ -3005,6 +3064,7 @@ tests:
             exp_annotations:
               summary: "PostgreSQL s has a new primary, n"
               description: "If this was not a planned switchover, find out why the old primary failed."
+              runbook_url: "book/local/components/pg.md#primary-fails"
   - name: "pg: PatroniFailover is silent"
     interval: "1m"
     input_series:
@@ -3034,6 +3094,7 @@ tests:
             exp_annotations:
               summary: "PostgreSQL s has no synchronous standby"
               description: "In strict mode, commits wait for one. Otherwise they are lost if the primary fails now. Find the replica that is down or lagging."
+              runbook_url: "book/local/components/pg.md#replica-lags"
   - name: "pg: PatroniNoSyncStandby is silent"
     interval: "1m"
     input_series:
@@ -3070,7 +3131,7 @@ tests:
             exp_annotations:
               summary: "PostgreSQL a has corrupt pages"
               description: "Queries that read them fail, and its disk may be failing. Follow \"A member has corrupt pages\" in the runbook."
-              runbook_url: "book/local/README.md#postgrescorrupt"
+              runbook_url: "book/local/components/pg.md#corrupt"
   - name: "pg-exporter: PostgresCorrupt is silent"
     interval: "1m"
     input_series:
@@ -3097,7 +3158,7 @@ tests:
             exp_annotations:
               summary: "database d is more than halfway to multixact ID wraparound"
               description: "Vacuum is blocked or too slow, and writes fail at an age of 2.1 billion. Follow \"Transaction IDs are running out\" in the runbook."
-              runbook_url: "book/local/README.md#postgreswraparound"
+              runbook_url: "book/local/components/pg.md#wraparound"
   - name: "pg-exporter: PostgresWraparound is silent"
     interval: "1m"
     input_series:
@@ -3124,6 +3185,7 @@ tests:
             exp_annotations:
               summary: "queries in database d have been waiting for locks for over a minute"
               description: "Requests that need the same table or rows hang, and use up connections. `cargo xtask queries` names the blocking session."
+              runbook_url: "book/local/components/pg.md#lock-waits"
   - name: "pg-exporter: PostgresLockWait is silent"
     interval: "1m"
     input_series:
@@ -3150,6 +3212,7 @@ tests:
             exp_annotations:
               summary: "PostgreSQL a has no metrics"
               description: "The exporter on h does not respond. Connection exhaustion or replication lag would go unnoticed. Check its log."
+              runbook_url: "book/local/components/pg.md#exporter-down"
   - name: "pg-exporter: PostgresExporterDown is silent"
     interval: "1m"
     input_series:
@@ -3175,7 +3238,7 @@ tests:
             exp_annotations:
               summary: "PostgreSQL a refuses connections"
               description: "It is down, all of its connections are in use, or it is a replica that is being rebuilt. While the primary is down, all writes fail. Check its log."
-              runbook_url: "book/local/README.md#postgresdown"
+              runbook_url: "book/local/components/pg.md#no-connections"
   - name: "pg-exporter: PostgresDown is silent"
     interval: "1m"
     input_series:
@@ -3203,6 +3266,7 @@ tests:
             exp_annotations:
               summary: "replica a is more than 30 s behind"
               description: "Reads from it are stale, and it is a poor failover candidate. Check its disk, and look for long queries on it."
+              runbook_url: "book/local/components/pg.md#replica-lags"
   - name: "pg-exporter: PostgresReplicationLag is silent"
     interval: "1m"
     input_series:
@@ -3232,6 +3296,7 @@ tests:
             exp_annotations:
               summary: "PostgreSQL a is close to max_connections"
               description: "At the limit, new connections are refused. Look for idle transactions and pools that are too large before raising `.max_connections(…)`."
+              runbook_url: "book/local/components/pg.md#no-connections"
   - name: "pg-exporter: PostgresConnectionsHigh is silent"
     interval: "1m"
     input_series:
@@ -3260,6 +3325,7 @@ tests:
             exp_annotations:
               summary: "database d has frequent deadlocks"
               description: "Some transactions were rolled back. The server log shows the statements: they lock the same rows in a different order."
+              runbook_url: "book/local/components/pg.md#deadlocks"
   - name: "pg-exporter: PostgresDeadlocks is silent"
     interval: "1m"
     input_series:
@@ -3286,6 +3352,7 @@ tests:
             exp_annotations:
               summary: "a transaction in database d has been open for half an hour"
               description: "It blocks vacuum, so tables bloat. `pg_stat_activity` shows its client; `pg_terminate_backend` ends it."
+              runbook_url: "book/local/components/pg.md#long-transaction"
   - name: "pg-exporter: PostgresLongTransaction is silent"
     interval: "1m"
     input_series:
@@ -3314,7 +3381,7 @@ tests:
             exp_annotations:
               summary: "PostgreSQL a retains much WAL for replication slot s"
               description: "The slot's standby or other consumer is down or too slow. At `max_slot_wal_keep_size`, the slot is invalidated. A standby then needs the WAL archive, and any other consumer a new copy. Start it, or drop the slot if it is no longer needed."
-              runbook_url: "book/local/README.md#postgresslotretainswal"
+              runbook_url: "book/local/components/pg.md#slot"
   - name: "pg-exporter: PostgresSlotRetainsWal is silent"
     interval: "1m"
     input_series:
@@ -3342,7 +3409,7 @@ tests:
             exp_annotations:
               summary: "PostgreSQL a refuses writes, because its disk is nearly full"
               description: "Patroni switches over if a replica has space. Free space on this member before the others fill up too: follow \"The disk of a member is full\" in the runbook."
-              runbook_url: "book/local/README.md#postgresdiskfull"
+              runbook_url: "book/local/components/pg.md#disk-full"
   - name: "pg-exporter: PostgresDiskFull is silent"
     interval: "1m"
     input_series:
@@ -3352,14 +3419,14 @@ tests:
       - eval_time: "3m"
         alertname: PostgresDiskFull
         exp_alerts: []
-  - name: "pg-exporter: PostgresDiffers fires"
+  - name: "pg-exporter: PostgresConfigDrift fires"
     interval: "1m"
     input_series:
       - series: "described_differences{job=\"pg-exporter\",instance=\"a\",server=\"x\",what=\"w\"}"
         values: "1x60"
     alert_rule_test:
       - eval_time: "17m"
-        alertname: PostgresDiffers
+        alertname: PostgresConfigDrift
         exp_alerts:
           - exp_labels:
               job: pg-exporter
@@ -3369,14 +3436,15 @@ tests:
             exp_annotations:
               summary: "PostgreSQL a has drifted from the description: w"
               description: "Somebody changed it by hand, or the description no longer has it. No role or database is dropped automatically: `cargo xtask status` shows the command that fixes the drift. Or update the description to match."
-  - name: "pg-exporter: PostgresDiffers is silent"
+              runbook_url: "book/local/components/pg.md#drift"
+  - name: "pg-exporter: PostgresConfigDrift is silent"
     interval: "1m"
     input_series:
       - series: "described_differences{job=\"pg-exporter\",instance=\"a\",server=\"x\",what=\"w\"}"
         values: "0x60"
     alert_rule_test:
       - eval_time: "17m"
-        alertname: PostgresDiffers
+        alertname: PostgresConfigDrift
         exp_alerts: []
   - name: "pgbouncer: PgBouncerDown fires"
     interval: "1m"
@@ -3394,7 +3462,7 @@ tests:
             exp_annotations:
               summary: "PgBouncer p is down"
               description: "Applications that use it cannot reach the database. Check whether it runs, and read its log."
-              runbook_url: "book/local/README.md#pgbouncerdown"
+              runbook_url: "book/local/components/pgbouncer.md#instance-fails"
   - name: "pgbouncer: PgBouncerDown is silent"
     interval: "1m"
     input_series:
@@ -3421,6 +3489,7 @@ tests:
             exp_annotations:
               summary: "more than ten clients of d wait for a connection at p"
               description: "Transactions are too slow or too many for the pool. Look for long transactions; a larger pool needs room in max_connections."
+              runbook_url: "book/local/components/pgbouncer.md#clients-wait"
   - name: "pgbouncer: PgBouncerClientsWaiting is silent"
     interval: "1m"
     input_series:
@@ -3447,7 +3516,7 @@ tests:
             exp_annotations:
               summary: "clients of d wait more than 5 seconds for a connection at p"
               description: "Either the server refuses connections, as in a stuck failover, or every pooled connection is held by a long transaction."
-              runbook_url: "book/local/README.md#pgbouncermaxwait"
+              runbook_url: "book/local/components/pgbouncer.md#clients-wait"
   - name: "pgbouncer: PgBouncerMaxWait is silent"
     interval: "1m"
     input_series:
@@ -3475,6 +3544,7 @@ tests:
             exp_annotations:
               summary: "PgBouncer p is near its client limit"
               description: "Clients beyond the limit are refused. Check which application opens them, and raise max_clients if they are intended."
+              runbook_url: "book/local/components/pgbouncer.md#clients-wait"
   - name: "pgbouncer: PgBouncerClientLimit is silent"
     interval: "1m"
     input_series:
@@ -3502,7 +3572,7 @@ tests:
             exp_annotations:
               summary: "a is not connected to any Alertmanager"
               description: "Its alerts are not delivered. Compare `alerting` in its configuration with the Alertmanager members. This alert was sent by another server."
-              runbook_url: "book/local/README.md#prometheusnoalertmanager"
+              runbook_url: "book/local/components/prometheus.md#no-alerts"
   - name: "prometheus: PrometheusNoAlertmanager is silent"
     interval: "1m"
     input_series:
@@ -3528,6 +3598,7 @@ tests:
             exp_annotations:
               summary: "a is dropping alert notifications"
               description: "Alertmanager is not responding, or is too slow. Check the Alertmanager members and the network path to them."
+              runbook_url: "book/local/components/prometheus.md#notifications-dropped"
   - name: "prometheus: PrometheusNotificationsDropped is silent"
     interval: "1m"
     input_series:
@@ -3554,7 +3625,7 @@ tests:
             exp_annotations:
               summary: "Prometheus a is down"
               description: "The other servers continue. If none is left, no alerts are sent. Check its log and its disk on h: a full volume stops it."
-              runbook_url: "book/local/README.md#prometheusdown"
+              runbook_url: "book/local/components/prometheus.md#server-fails"
   - name: "prometheus: PrometheusDown fires"
     interval: "1m"
     input_series:
@@ -3571,7 +3642,7 @@ tests:
             exp_annotations:
               summary: "Prometheus a is down"
               description: "The other servers continue. If none is left, no alerts are sent. Check its log and its disk: a full volume stops it."
-              runbook_url: "book/local/README.md#prometheusdown"
+              runbook_url: "book/local/components/prometheus.md#server-fails"
   - name: "prometheus: PrometheusDown is silent"
     interval: "1m"
     input_series:
@@ -3597,7 +3668,7 @@ tests:
             exp_annotations:
               summary: "a failed to reload its configuration"
               description: "It rejected the new files, so new targets and alerts are not in effect. Its log names the line. `cargo xtask verify` finds such a mistake before a rollout."
-              runbook_url: "book/local/README.md#prometheusconfigreloadfailed"
+              runbook_url: "book/local/components/prometheus.md#rejected"
   - name: "prometheus: PrometheusConfigReloadFailed is silent"
     interval: "1m"
     input_series:
@@ -3623,7 +3694,7 @@ tests:
             exp_annotations:
               summary: "rule evaluations are failing on a"
               description: "Their alerts cannot fire. The Rules page shows the error; most often two series match where one is expected."
-              runbook_url: "book/local/README.md#prometheusrulefailures"
+              runbook_url: "book/local/components/prometheus.md#no-alerts"
   - name: "prometheus: PrometheusRuleFailures is silent"
     interval: "1m"
     input_series:
@@ -3649,6 +3720,7 @@ tests:
             exp_annotations:
               summary: "TSDB compactions are failing on a"
               description: "Series stay in memory until it runs out. Check the free space on its volume, and its log."
+              runbook_url: "book/local/components/prometheus.md#compactions"
   - name: "prometheus: PrometheusCompactionsFailing is silent"
     interval: "1m"
     input_series:
@@ -3676,7 +3748,7 @@ tests:
             exp_annotations:
               summary: "Service instance a is down"
               description: "The other instances of provider keep serving. Check the instance's logs. It restarts automatically if its process exits."
-              runbook_url: "book/local/README.md#serviceinstancedown"
+              runbook_url: "book/local/components/provider.md#instance-lost"
   - name: "provider: ServiceInstanceDown is silent"
     interval: "1m"
     input_series:
@@ -3703,7 +3775,7 @@ tests:
             exp_annotations:
               summary: "Metrics for provider are not being scraped"
               description: "Until this is fixed, no other alert about provider can fire. Compare the running scrape jobs with the generated configuration."
-              runbook_url: "book/local/README.md#providerjobabsent"
+              runbook_url: "book/local/components/provider.md#not-scraped"
   - name: "provider: ProviderJobAbsent is silent"
     interval: "1m"
     input_series:
@@ -3731,7 +3803,7 @@ tests:
             exp_annotations:
               summary: "Redis a rejects writes"
               description: "It has reached `.max_memory(…)` and can evict nothing, or it cannot write to its disk. `redis-cli info errorstats` counts the first as `OOM`, and the second as `MISCONF`."
-              runbook_url: "book/local/README.md#redisrejectswrites"
+              runbook_url: "book/local/components/redis.md#refused"
   - name: "redis: RedisRejectsWrites is silent"
     interval: "1m"
     input_series:
@@ -3760,6 +3832,7 @@ tests:
             exp_annotations:
               summary: "Redis a is not monitored"
               description: "The exporter on h is down, so a failure of this member would go unnoticed. Check the exporter's log."
+              runbook_url: "book/local/components/redis.md#exporter-down"
   - name: "redis: RedisExporterDown is silent"
     interval: "1m"
     input_series:
@@ -3787,6 +3860,7 @@ tests:
             exp_annotations:
               summary: "Redis a uses more than 90% of its memory"
               description: "At the limit, it rejects writes or evicts keys, depending on its policy. Find the largest keys with `redis-cli --bigkeys`, or raise `.max_memory(…)`."
+              runbook_url: "book/local/components/redis.md#refused"
   - name: "redis: RedisMemoryHigh is silent"
     interval: "1m"
     input_series:
@@ -3814,7 +3888,7 @@ tests:
             exp_annotations:
               summary: "Redis a rejects client connections"
               description: "It has reached `maxclients`. `redis-cli client list` shows the connected clients; look for connection pools without a limit."
-              runbook_url: "book/local/README.md#redisrejectedconnections"
+              runbook_url: "book/local/components/redis.md#refused"
   - name: "redis: RedisRejectedConnections is silent"
     interval: "1m"
     input_series:
@@ -3840,6 +3914,7 @@ tests:
             exp_annotations:
               summary: "Redis a cannot write its data to disk"
               description: "A restart would lose the unsaved data. Check the free space on its volume, and its log."
+              runbook_url: "book/local/components/redis.md#refused"
   - name: "redis: RedisPersistenceFailing is silent"
     interval: "1m"
     input_series:
@@ -3868,7 +3943,7 @@ tests:
             exp_annotations:
               summary: "Redis a is down"
               description: "If it was a master, a replica has been promoted. Check its log on h; when it restarts, it replicates the new master, and then fails back automatically."
-              runbook_url: "book/local/README.md#redisdown"
+              runbook_url: "book/local/components/redis.md#master-fails"
   - name: "redis: RedisDown is silent"
     interval: "1m"
     input_series:
@@ -3894,7 +3969,7 @@ tests:
             exp_annotations:
               summary: "the Redis Cluster is down, according to a"
               description: "A shard has no master, or this member sees no majority of masters. `redis-cli --cluster check` shows which slots are not covered; start a node of that shard."
-              runbook_url: "book/local/README.md#redisclusterdown"
+              runbook_url: "book/local/components/redis.md#shard-lost"
   - name: "redis: RedisClusterDown is silent"
     interval: "1m"
     input_series:
@@ -3920,7 +3995,7 @@ tests:
             exp_annotations:
               summary: "some Redis Cluster slots have no master, according to a"
               description: "Commands on their keys fail. `redis-cli --cluster check` shows the shard; start one of its nodes."
-              runbook_url: "book/local/README.md#redisclusterslotslost"
+              runbook_url: "book/local/components/redis.md#shard-lost"
   - name: "redis: RedisClusterSlotsLost is silent"
     interval: "1m"
     input_series:
@@ -3946,6 +4021,7 @@ tests:
             exp_annotations:
               summary: "Redis a does not know all members of its cluster"
               description: "A member was removed, or has never joined. Rerun the task that forms the cluster to add it."
+              runbook_url: "book/local/components/redis.md#volume-lost"
   - name: "redis: RedisClusterNodesMissing is silent"
     interval: "1m"
     input_series:
@@ -3972,6 +4048,7 @@ tests:
             exp_annotations:
               summary: "Redis replica a has lost the link to its master"
               description: "Replication lag is growing, and a replica with stale data cannot be promoted. Check the network between the two, and both logs: they also show whether the replication buffer overflows."
+              runbook_url: "book/local/components/redis.md#replica-fails"
   - name: "redis: RedisReplicaLinkDown is silent"
     interval: "1m"
     input_series:
@@ -3981,7 +4058,7 @@ tests:
       - eval_time: "4m"
         alertname: RedisReplicaLinkDown
         exp_alerts: []
-  - name: "redis: RedisMastersTogether fires"
+  - name: "redis: RedisMastersColocated fires"
     interval: "1m"
     input_series:
       - series: "redis_instance_info{job=\"redis\",instance=\"a\",host=\"h\",role=\"master\"}"
@@ -3990,7 +4067,7 @@ tests:
         values: "1x60"
     alert_rule_test:
       - eval_time: "12m"
-        alertname: RedisMastersTogether
+        alertname: RedisMastersColocated
         exp_alerts:
           - exp_labels:
               job: redis
@@ -3999,7 +4076,8 @@ tests:
             exp_annotations:
               summary: "host h runs more than one Redis master"
               description: "All keys are served, but a failure of this host would take down several masters at once. Without a majority of masters there is no failover. Start the members that are down; they fail back automatically."
-  - name: "redis: RedisMastersTogether is silent"
+              runbook_url: "book/local/components/redis.md#fail-back-1"
+  - name: "redis: RedisMastersColocated is silent"
     interval: "1m"
     input_series:
       - series: "redis_instance_info{job=\"redis\",instance=\"a\",host=\"h\",role=\"master\"}"
@@ -4010,7 +4088,7 @@ tests:
         values: "1x60"
     alert_rule_test:
       - eval_time: "12m"
-        alertname: RedisMastersTogether
+        alertname: RedisMastersColocated
         exp_alerts: []
   - name: "redis: RedisMasterWithoutReplica fires"
     interval: "1m"
@@ -4030,6 +4108,7 @@ tests:
             exp_annotations:
               summary: "Redis master a has no replica"
               description: "If it fails now, there is no failover. Find out which member should replicate it, and why it does not."
+              runbook_url: "book/local/components/redis.md#replica-fails"
   - name: "redis: RedisMasterWithoutReplica is silent"
     interval: "1m"
     input_series:
@@ -4059,7 +4138,7 @@ tests:
             exp_annotations:
               summary: "Service instance a is down"
               description: "It is the only instance, so sync is unavailable. Check the instance's logs. It restarts automatically if its process exits."
-              runbook_url: "book/local/README.md#serviceinstancedown"
+              runbook_url: "book/local/components/sync.md#instance-lost"
   - name: "sync: ServiceInstanceDown is silent"
     interval: "1m"
     input_series:
@@ -4086,7 +4165,7 @@ tests:
             exp_annotations:
               summary: "Metrics for sync are not being scraped"
               description: "Until this is fixed, no other alert about sync can fire. Compare the running scrape jobs with the generated configuration."
-              runbook_url: "book/local/README.md#syncjobabsent"
+              runbook_url: "book/local/components/sync.md#not-scraped"
   - name: "sync: SyncJobAbsent is silent"
     interval: "1m"
     input_series:

@@ -10,7 +10,7 @@ groups:
         annotations:
           summary: "Service instance {{ $labels.instance }} is down"
           description: "The other instances of provider keep serving. Check the instance's logs. It restarts automatically if its process exits."
-          runbook_url: "book/local/README.md#serviceinstancedown"
+          runbook_url: "book/local/components/provider.md#instance-lost"
       - alert: ProviderJobAbsent
         expr: "absent(up{job=\"provider\"})"
         for: "5m"
@@ -19,4 +19,4 @@ groups:
         annotations:
           summary: "Metrics for provider are not being scraped"
           description: "Until this is fixed, no other alert about provider can fire. Compare the running scrape jobs with the generated configuration."
-          runbook_url: "book/local/README.md#providerjobabsent"
+          runbook_url: "book/local/components/provider.md#not-scraped"

@@ -110,99 +110,105 @@ scrape_configs:
           instance: clickhouse-1
           host: mon-2
   - job_name: consul
+    scheme: https
+    tls_config:
+      ca_file: /etc/cluster-tls/ca.crt
     metrics_path: /v1/agent/metrics
     params:
       format:
         - prometheus
     static_configs:
       - targets:
-          - "consul-1:8500"
+          - "consul-1:8501"
         labels:
           instance: consul-1
           host: nats-1
       - targets:
-          - "consul-2:8500"
+          - "consul-2:8501"
         labels:
           instance: consul-2
           host: nats-2
       - targets:
-          - "consul-3:8500"
+          - "consul-3:8501"
         labels:
           instance: consul-3
           host: nats-3
   - job_name: consul-agents
+    scheme: https
+    tls_config:
+      ca_file: /etc/cluster-tls/ca.crt
     metrics_path: /v1/agent/metrics
     params:
       format:
         - prometheus
     static_configs:
       - targets:
-          - "consul-agents-app-1:8500"
+          - "consul-agents-app-1:8501"
         labels:
           instance: consul-agents-app-1
           host: app-1
       - targets:
-          - "consul-agents-app-2:8500"
+          - "consul-agents-app-2:8501"
         labels:
           instance: consul-agents-app-2
           host: app-2
       - targets:
-          - "consul-agents-app-3:8500"
+          - "consul-agents-app-3:8501"
         labels:
           instance: consul-agents-app-3
           host: app-3
       - targets:
-          - "consul-agents-pg-1:8500"
+          - "consul-agents-pg-1:8501"
         labels:
           instance: consul-agents-pg-1
           host: pg-1
       - targets:
-          - "consul-agents-pg-2:8500"
+          - "consul-agents-pg-2:8501"
         labels:
           instance: consul-agents-pg-2
           host: pg-2
       - targets:
-          - "consul-agents-pg-3:8500"
+          - "consul-agents-pg-3:8501"
         labels:
           instance: consul-agents-pg-3
           host: pg-3
       - targets:
-          - "consul-agents-redis-1:8500"
+          - "consul-agents-redis-1:8501"
         labels:
           instance: consul-agents-redis-1
           host: redis-1
       - targets:
-          - "consul-agents-redis-2:8500"
+          - "consul-agents-redis-2:8501"
         labels:
           instance: consul-agents-redis-2
           host: redis-2
       - targets:
-          - "consul-agents-redis-3:8500"
+          - "consul-agents-redis-3:8501"
         labels:
           instance: consul-agents-redis-3
           host: redis-3
       - targets:
-          - "consul-agents-redis-4:8500"
+          - "consul-agents-redis-4:8501"
         labels:
           instance: consul-agents-redis-4
           host: redis-4
       - targets:
-          - "consul-agents-redis-5:8500"
+          - "consul-agents-redis-5:8501"
         labels:
           instance: consul-agents-redis-5
           host: redis-5
       - targets:
-          - "consul-agents-redis-6:8500"
+          - "consul-agents-redis-6:8501"
         labels:
           instance: consul-agents-redis-6
           host: redis-6
       - targets:
-          - "consul-agents-mon-1:8500"
+          - "consul-agents-mon-1:8501"
         labels:
           instance: consul-agents-mon-1
           host: mon-1
       - targets:
-          - "consul-agents-mon-2:8500"
+          - "consul-agents-mon-2:8501"
         labels:
           instance: consul-agents-mon-2
           host: mon-2
@@ -452,6 +458,9 @@ scrape_configs:
           instance: node-exporter-mon-2
           host: mon-2
   - job_name: pg
+    scheme: https
+    tls_config:
+      ca_file: /etc/cluster-tls/ca.crt
     metrics_path: /metrics
     static_configs:
       - targets:
@@ -544,37 +553,37 @@ scrape_configs:
         labels:
           instance: redis-1
           host: redis-1
-          __param_target: "redis://redis-1:7001"
+          __param_target: "rediss://redis-1:7501"
       - targets:
           - "redis-exporter-2:9121"
         labels:
           instance: redis-2
           host: redis-2
-          __param_target: "redis://redis-2:7002"
+          __param_target: "rediss://redis-2:7502"
       - targets:
           - "redis-exporter-3:9121"
         labels:
           instance: redis-3
           host: redis-3
-          __param_target: "redis://redis-3:7003"
+          __param_target: "rediss://redis-3:7503"
       - targets:
           - "redis-exporter-6:9121"
         labels:
           instance: redis-4
           host: redis-6
-          __param_target: "redis://redis-4:7004"
+          __param_target: "rediss://redis-4:7504"
       - targets:
           - "redis-exporter-4:9121"
         labels:
           instance: redis-5
           host: redis-4
-          __param_target: "redis://redis-5:7005"
+          __param_target: "rediss://redis-5:7505"
       - targets:
           - "redis-exporter-5:9121"
         labels:
           instance: redis-6
           host: redis-5
-          __param_target: "redis://redis-6:7006"
+          __param_target: "rediss://redis-6:7506"
   - job_name: sync
     metrics_path: /metrics
     static_configs:

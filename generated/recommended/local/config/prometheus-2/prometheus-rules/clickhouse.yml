@@ -12,7 +12,7 @@ groups:
         annotations:
           summary: "ClickHouse {{ $labels.instance }} is down"
           description: "No logs are stored while it is down. Check its server log: a full volume or the memory limit stops it."
-          runbook_url: "book/local/README.md#clickhousedown"
+          runbook_url: "book/local/components/clickhouse.md#server-lost"
       - alert: ClickHouseInsertsDelayed
         expr: "ClickHouseMetrics_DelayedInserts{job=\"clickhouse\"} > 0"
         for: "5m"
@@ -21,6 +21,7 @@ groups:
         annotations:
           summary: "ClickHouse is delaying inserts"
           description: "There are too many small parts: the writer must insert larger batches, at most once a second."
+          runbook_url: "book/local/components/clickhouse.md#too-many-parts"
       - alert: ClickHouseInsertsRejected
         expr: "increase(ClickHouseProfileEvents_RejectedInserts{job=\"clickhouse\"}[5m]) > 0"
         for: "0ms"
@@ -29,7 +30,7 @@ groups:
         annotations:
           summary: "ClickHouse is rejecting inserts"
           description: "There are far too many small parts: the writer must insert larger batches. Rows that it cannot buffer are lost."
-          runbook_url: "book/local/README.md#clickhouseinsertsrejected"
+          runbook_url: "book/local/components/clickhouse.md#too-many-parts"
       - alert: ClickHouseQueriesFailing
         expr: "rate(ClickHouseProfileEvents_FailedQuery{job=\"clickhouse\"}[5m]) / (rate(ClickHouseProfileEvents_Query{job=\"clickhouse\"}[5m]) > 0) > 0.1"
         for: "5m"
@@ -38,3 +39,4 @@ groups:
         annotations:
           summary: "more than 10 % of ClickHouse queries fail"
           description: "`SELECT query, exception FROM system.query_log WHERE type > 2 ORDER BY event_time DESC LIMIT 10` lists them."
+          runbook_url: "book/local/components/clickhouse.md#queries-fail"

@@ -16,7 +16,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is not connected to any Alertmanager"
           description: "Its alerts are not delivered. Compare `alerting` in its configuration with the Alertmanager members. This alert was sent by another server."
-          runbook_url: "book/local/README.md#prometheusnoalertmanager"
+          runbook_url: "book/local/components/prometheus.md#no-alerts"
       - alert: PrometheusNotificationsDropped
         expr: "increase(prometheus_notifications_dropped_total{job=\"prometheus\"}[5m]) > 0"
         for: "5m"
@@ -25,6 +25,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is dropping alert notifications"
           description: "Alertmanager is not responding, or is too slow. Check the Alertmanager members and the network path to them."
+          runbook_url: "book/local/components/prometheus.md#notifications-dropped"
       - alert: PrometheusDown
         expr: "up{job=\"prometheus\"} == 0"
         for: "2m"
@@ -33,7 +34,7 @@ groups:
         annotations:
           summary: "Prometheus {{ $labels.instance }} is down"
           description: "The other servers continue. If none is left, no alerts are sent. Check its log and its disk{{ with $labels.host }} on {{ . }}{{ end }}: a full volume stops it."
-          runbook_url: "book/local/README.md#prometheusdown"
+          runbook_url: "book/local/components/prometheus.md#server-fails"
       - alert: PrometheusConfigReloadFailed
         expr: "prometheus_config_last_reload_successful{job=\"prometheus\"} == 0"
         for: "5m"
@@ -42,7 +43,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} failed to reload its configuration"
           description: "It rejected the new files, so new targets and alerts are not in effect. Its log names the line. `cargo xtask verify` finds such a mistake before a rollout."
-          runbook_url: "book/local/README.md#prometheusconfigreloadfailed"
+          runbook_url: "book/local/components/prometheus.md#rejected"
       - alert: PrometheusRuleFailures
         expr: "sum by (job, instance) (increase(prometheus_rule_evaluation_failures_total{job=\"prometheus\"}[5m])) > 0"
         for: "5m"
@@ -51,7 +52,7 @@ groups:
         annotations:
           summary: "rule evaluations are failing on {{ $labels.instance }}"
           description: "Their alerts cannot fire. The Rules page shows the error; most often two series match where one is expected."
-          runbook_url: "book/local/README.md#prometheusrulefailures"
+          runbook_url: "book/local/components/prometheus.md#no-alerts"
       - alert: PrometheusCompactionsFailing
         expr: "increase(prometheus_tsdb_compactions_failed_total{job=\"prometheus\"}[3h]) > 0"
         for: "1m"
@@ -60,3 +61,4 @@ groups:
         annotations:
           summary: "TSDB compactions are failing on {{ $labels.instance }}"
           description: "Series stay in memory until it runs out. Check the free space on its volume, and its log."
+          runbook_url: "book/local/components/prometheus.md#compactions"

@@ -12,15 +12,15 @@ IFS= read -r old || [ -n "$old" ]
 digest() { printf %s "${1:?}" | sha256sum | cut -d ' ' -f 1; }
 new=$(digest "$new") old=$(digest "$old")
 host=$(sed -n 's/^bind \([^ ]*\).*/\1/p' /etc/redis/redis.conf)
-port=$(sed -n 's/^port //p' /etc/redis/redis.conf)
+port=$(sed -n 's/^tls-port //p' /etc/redis/redis.conf)
 sentinel=${2:-}
 accept() {
-  said=$(echo "acl setuser default $*" | redis-cli -h "$host" -p "$port" 2>&1) || true
+  said=$(echo "acl setuser default $*" | redis-cli --tls --cacert /etc/cluster-tls/ca.crt -h "$host" -p "$port" 2>&1) || true
   [ "$said" = OK ] || fail "$said"
   [ -n "$sentinel" ] || return 0
   sentinel=$(awk '$1 ~ /^(tls-)?port$/ && $2 != 0 { print $2; exit }' /data/sentinel.conf)
   # Sentinel rereads its file when it restarts for a new certificate.
-  said=$(printf 'acl setuser admin %s\nsentinel flushconfig\n' "$*" | redis-cli -h "$host" -p "$sentinel" --user admin 2>&1) || true
+  said=$(printf 'acl setuser admin %s\nsentinel flushconfig\n' "$*" | redis-cli --tls --cacert /etc/cluster-tls/ca.crt -h "$host" -p "$sentinel" --user admin 2>&1) || true
   [ "$said" = "$(printf 'OK\nOK')" ] || fail "Sentinel: $said"
 }
 fail() {

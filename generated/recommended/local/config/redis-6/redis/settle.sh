@@ -6,8 +6,8 @@ set -eu
 masters=' redis-1 redis-2 redis-3 '
 case $masters in *' redis-6 '*) ;; *) exit 0 ;; esac
 
-ask() { timeout 5 redis-cli -e "$@" </dev/null 2>/dev/null | tr -d '\r'; }
-own() { ask -p 7006 "$@"; }
+ask() { timeout 5 redis-cli --tls --cacert /etc/cluster-tls/ca.crt -e "$@" </dev/null 2>/dev/null | tr -d '\r'; }
+own() { ask -p 7506 "$@"; }
 is_due() {
   # A switchover precedes a stop, which may take a while to come.
   [ -z "$(find /data/handed-over -mmin -30 2>/dev/null)" ] || return

@@ -33,14 +33,14 @@ fi
 
 # A master that just stops leaves its slots without an answer until the others have noticed, which takes seconds: a replica takes
 # over before. Where none can, it stops as it is.
-port=$(sed -n 's/^port //p' /etc/redis/redis.conf)
-ask() { timeout 2 redis-cli -e -p "$port" "$@" 2>/dev/null; }
+port=$(sed -n 's/^tls-port //p' /etc/redis/redis.conf)
+ask() { timeout 2 redis-cli --tls --cacert /etc/cluster-tls/ca.crt -e -p "$port" "$@" 2>/dev/null; }
 hand_over() {
   touch /data/handed-over
   # No `read`: in BusyBox 1.38, it never ends once a signal has come.
   for replica in $(ask cluster replicas "$(ask cluster myid)" \
     | awk '$3 !~ /fail|noaddr/ && $8 == "connected" { sub(/@.*/, "", $2); print $2 }'); do
-    timeout 2 redis-cli -e -h "${replica%:*}" -p "${replica##*:}" cluster failover >/dev/null 2>&1 </dev/null || continue
+    timeout 2 redis-cli --tls --cacert /etc/cluster-tls/ca.crt -e -h "${replica%:*}" -p "${replica##*:}" cluster failover >/dev/null 2>&1 </dev/null || continue
     tries=25
     while [ "$tries" -gt 0 ]; do
       if ask role | head -n 1 | grep -q slave; then return 0; fi

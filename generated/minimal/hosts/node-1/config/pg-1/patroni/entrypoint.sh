@@ -26,6 +26,7 @@ ln -s \
   /mnt/lib/etc/patroni/switchover.py \
   /mnt/lib/etc/patroni/tell.sh \
   /mnt/lib/etc/patroni/temporary-login.sh \
+  /mnt/lib/etc/patroni/tls.sh \
   /mnt/lib/etc/patroni/watchdog.sh \
   /etc/patroni
 # An editor would replace a link with a copy, which no rollout updates.

@@ -12,7 +12,7 @@ groups:
         annotations:
           summary: "Caddy {{ $labels.instance }} is down"
           description: "Meanwhile the edge sends requests to the Caddy of another host. Check the end of its log: it shows the line of a configuration error."
-          runbook_url: "book/hosts/README.md#caddydown"
+          runbook_url: "book/hosts/components/caddy.md#instance-fails"
       - alert: CaddyUpstreamUnhealthy
         expr: "caddy_reverse_proxy_upstreams_healthy{job=\"caddy\"} == 0"
         for: "2m"
@@ -21,6 +21,7 @@ groups:
         annotations:
           summary: "Caddy {{ $labels.instance }} has marked upstream {{ $labels.upstream }} as unhealthy"
           description: "Other instances of the service get its requests. Run the readiness check of the unhealthy instance, and read its log."
+          runbook_url: "book/hosts/components/caddy.md#bad-gateway"
       - alert: CaddyErrors5xx
         expr: "sum by (job, instance) (rate(caddy_http_request_errors_total{job=\"caddy\"}[5m])) + (sum by (job, instance) (rate(caddy_http_request_duration_seconds_count{job=\"caddy\",code=~\"5..\"}[5m])) or sum by (job, instance) (rate(caddy_http_request_errors_total{job=\"caddy\"}[5m])) * 0) > 0.05 * sum by (job, instance) (rate(caddy_http_requests_total{job=\"caddy\"}[5m]))"
         for: "5m"
@@ -29,7 +30,7 @@ groups:
         annotations:
           summary: "more than 5 % of requests through Caddy {{ $labels.instance }} fail"
           description: "Its log shows the upstream and the cause of each failed request. If a service returns the errors itself, check that service's log."
-          runbook_url: "book/hosts/README.md#caddyerrors5xx"
+          runbook_url: "book/hosts/components/caddy.md#bad-gateway"
       - alert: CaddyLatencyHigh
         expr: "histogram_quantile(0.95, sum by (job, instance, le) (rate(caddy_http_response_duration_seconds_bucket{job=\"caddy\"}[5m]))) > 5"
         for: "10m"
@@ -38,3 +39,4 @@ groups:
         annotations:
           summary: "responses through Caddy {{ $labels.instance }} are slow"
           description: "The 95th percentile of the time to first byte is above five seconds. Check the upstream services and their dependencies."
+          runbook_url: "book/hosts/components/caddy.md#slow"

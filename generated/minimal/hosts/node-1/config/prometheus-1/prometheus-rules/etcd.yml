@@ -14,7 +14,7 @@ groups:
         annotations:
           summary: "etcd {{ $labels.instance }} is down"
           description: "etcd works while the other members have quorum; one more failure may stop it. Check its log on {{ $labels.host }}. If the member has lost its volume, replace it: see the runbook."
-          runbook_url: "book/hosts/README.md#etcdmemberdown"
+          runbook_url: "book/hosts/components/etcd.md#member-fails"
       - alert: EtcdQuorumLost
         expr: "sum by (job) (up{job=\"etcd\"}) < 2"
         for: "1m"
@@ -23,7 +23,7 @@ groups:
         annotations:
           summary: "etcd has lost quorum"
           description: "No leader can be elected. The PostgreSQL primary usually keeps running while it reaches its replicas, but there is no failover. Restart the etcd members, first those that still have their volumes."
-          runbook_url: "book/hosts/README.md#etcdquorumlost"
+          runbook_url: "book/hosts/components/etcd.md#majority-fails"
       - alert: EtcdNoLeader
         expr: "etcd_server_has_leader{job=\"etcd\"} == 0"
         for: "1m"
@@ -32,7 +32,7 @@ groups:
         annotations:
           summary: "etcd {{ $labels.instance }} has no leader"
           description: "It serves neither reads nor writes. If no member has a leader, quorum is lost. If only this one has none, it is cut off from the others."
-          runbook_url: "book/hosts/README.md#etcdnoleader"
+          runbook_url: "book/hosts/components/etcd.md#majority-fails"
       - alert: EtcdLeaderChanges
         expr: "increase(etcd_server_leader_changes_seen_total{job=\"etcd\"}[15m]) > 3"
         for: "5m"
@@ -41,6 +41,7 @@ groups:
         annotations:
           summary: "etcd {{ $labels.instance }} sees frequent leader changes"
           description: "Heartbeats arrive too late: check disk latency and CPU load on the etcd hosts, and the network latency between them."
+          runbook_url: "book/hosts/components/etcd.md#slow"
       - alert: EtcdWalFsyncSlow
         expr: "histogram_quantile(0.99, sum by (job, instance, le) (rate(etcd_disk_wal_fsync_duration_seconds_bucket{job=\"etcd\"}[5m]))) > 0.5"
         for: "10m"
@@ -49,6 +50,7 @@ groups:
         annotations:
           summary: "WAL fsync on etcd {{ $labels.instance }} takes more than 500 ms"
           description: "Latency above the election timeout causes leader elections. Find what else writes to that disk, and move it elsewhere."
+          runbook_url: "book/hosts/components/etcd.md#slow"
       - alert: EtcdDatabaseNearQuota
         expr: "etcd_mvcc_db_total_size_in_bytes{job=\"etcd\"} / etcd_server_quota_backend_bytes{job=\"etcd\"} > 0.8"
         for: "10m"
@@ -57,7 +59,7 @@ groups:
         annotations:
           summary: "etcd {{ $labels.instance }} has used 80% of its quota"
           description: "Above the quota, all writes are rejected. Compact and defragment (`etcdctl compaction`, `etcdctl defrag`, one member at a time) as the runbook says, or raise `.quota(…)`."
-          runbook_url: "book/hosts/README.md#etcddatabasenearquota"
+          runbook_url: "book/hosts/components/etcd.md#quota"
       - alert: EtcdProposalsFailing
         expr: "increase(etcd_server_proposals_failed_total{job=\"etcd\"}[15m]) > 5"
         for: "5m"
@@ -66,7 +68,8 @@ groups:
         annotations:
           summary: "writes through etcd {{ $labels.instance }} fail"
           description: "The cause is an election or lost quorum. If it is neither, check its disk and the network."
-      - alert: EtcdMemberListDiffers
+          runbook_url: "book/hosts/components/etcd.md#slow"
+      - alert: EtcdUnexpectedMembers
         expr: "count by (job) (count by (job, To) (rate(etcd_network_peer_sent_bytes_total{job=\"etcd\"}[2m]) > 0 or rate(etcd_network_peer_sent_failures_total{job=\"etcd\"}[2m]) > 0)) > 3"
         for: "10m"
         labels:
@@ -74,7 +77,7 @@ groups:
         annotations:
           summary: "etcd lists more members than are described"
           description: "They count towards the quorum, so the cluster may not survive the loss of a host. `cargo xtask status` names them, and `cargo xtask rollout` removes them."
-          runbook_url: "book/hosts/README.md#etcdmemberlistdiffers"
+          runbook_url: "book/hosts/components/etcd.md#unexpected-members"
       - alert: EtcdQuorumAtRisk
         expr: "sum by (job) (up{job=\"etcd\"}) == 2"
         for: "5m"
@@ -83,3 +86,4 @@ groups:
         annotations:
           summary: "etcd loses quorum if one more member fails"
           description: "Only a bare majority of its members is up. Recover the others before you restart anything else."
+          runbook_url: "book/hosts/components/etcd.md#member-fails"

@@ -117,23 +117,26 @@ scrape_configs:
           instance: clickhouse-1
           host: node-3
   - job_name: consul
+    scheme: https
+    tls_config:
+      ca_file: /etc/cluster-tls/ca.crt
     metrics_path: /v1/agent/metrics
     params:
       format:
         - prometheus
     static_configs:
       - targets:
-          - "10.0.1.11:8500"
+          - "10.0.1.11:8501"
         labels:
           instance: consul-1
           host: node-1
       - targets:
-          - "10.0.1.12:8500"
+          - "10.0.1.12:8501"
         labels:
           instance: consul-2
           host: node-2
       - targets:
-          - "10.0.1.13:8500"
+          - "10.0.1.13:8501"
         labels:
           instance: consul-3
           host: node-3
@@ -313,6 +316,9 @@ scrape_configs:
           instance: node-exporter-node-3
           host: node-3
   - job_name: pg
+    scheme: https
+    tls_config:
+      ca_file: /etc/cluster-tls/ca.crt
     metrics_path: /metrics
     static_configs:
       - targets:
@@ -405,37 +411,37 @@ scrape_configs:
         labels:
           instance: redis-1
           host: node-1
-          __param_target: "redis://10.0.1.11:7001"
+          __param_target: "rediss://10.0.1.11:7501"
       - targets:
           - "10.0.1.12:9121"
         labels:
           instance: redis-2
           host: node-2
-          __param_target: "redis://10.0.1.12:7002"
+          __param_target: "rediss://10.0.1.12:7502"
       - targets:
           - "10.0.1.13:9121"
         labels:
           instance: redis-3
           host: node-3
-          __param_target: "redis://10.0.1.13:7003"
+          __param_target: "rediss://10.0.1.13:7503"
       - targets:
           - "10.0.1.13:9121"
         labels:
           instance: redis-4
           host: node-3
-          __param_target: "redis://10.0.1.13:7004"
+          __param_target: "rediss://10.0.1.13:7504"
       - targets:
           - "10.0.1.11:9121"
         labels:
           instance: redis-5
           host: node-1
-          __param_target: "redis://10.0.1.11:7005"
+          __param_target: "rediss://10.0.1.11:7505"
       - targets:
           - "10.0.1.12:9121"
         labels:
           instance: redis-6
           host: node-2
-          __param_target: "redis://10.0.1.12:7006"
+          __param_target: "rediss://10.0.1.12:7506"
   - job_name: sync
     metrics_path: /metrics
     static_configs:

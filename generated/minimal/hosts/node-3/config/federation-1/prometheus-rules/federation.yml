@@ -10,4 +10,4 @@ groups:
         annotations:
           summary: "federation from {{ $labels.instance }} is failing"
           description: "The Prometheus server {{ $labels.instance }}{{ with $labels.host }} on {{ . }}{{ end }} is not responding. If no other server of that Prometheus is left, no other alerts are sent."
-          runbook_url: "book/hosts/README.md#federationsourcedown"
+          runbook_url: "book/hosts/components/federation.md#source-down"

@@ -12,11 +12,19 @@ restapi:
     - "10.0.1.11/32"
     - "10.0.1.12/32"
     - "10.0.1.13/32"
+  certfile: /etc/cluster-tls/tls.crt
+  keyfile: /etc/cluster-tls/tls.key
+ctl:
+  cacert: /etc/cluster-tls/ca.crt
+  certfile: /etc/cluster-tls/tls.crt
+  keyfile: /etc/cluster-tls/tls.key
 etcd3:
   hosts:
     - "10.0.1.11:2379"
     - "10.0.1.12:2379"
     - "10.0.1.13:2379"
+  protocol: https
+  cacert: /etc/cluster-tls/ca.crt
 bootstrap:
   dcs:
     ttl: 20
@@ -56,13 +64,20 @@ postgresql:
   bin_dir: /usr/lib/postgresql/16/bin
   pgpass: /tmp/pgpass
   use_unix_socket: true
+  use_unix_socket_repl: true
   authentication:
     superuser:
       username: postgres
+      sslmode: verify-full
+      sslrootcert: /etc/cluster-tls/ca.crt
     replication:
       username: replicator
+      sslmode: verify-full
+      sslrootcert: /etc/cluster-tls/ca.crt
     rewind:
       username: rewind
+      sslmode: verify-full
+      sslrootcert: /etc/cluster-tls/ca.crt
   basebackup:
     - checkpoint: fast
     - max-rate: "100M"
@@ -89,6 +104,10 @@ postgresql:
     log_line_prefix: "%m [%p] %q%u@%d "
     logging_collector: "off"
     unix_socket_directories: /var/run/postgresql
+    shared_preload_libraries: pg_stat_statements
+    ssl: "on"
+    ssl_cert_file: /tmp/tls/tls.crt
+    ssl_key_file: /tmp/tls/tls.key
     archive_mode: "on"
     archive_timeout: "60s"
     archive_command: "PGBACKREST_STANZA=pg sh /etc/pgbackrest/push.sh %p"
@@ -96,28 +115,29 @@ postgresql:
   pg_hba:
     - "local all postgres peer"
     - "local all all scram-sha-256"
-    - "host all postgres samehost scram-sha-256"
-    - "host replication replicator samehost scram-sha-256"
-    - "host replication replicator 10.0.1.11/32 scram-sha-256"
-    - "host postgres rewind 10.0.1.11/32 scram-sha-256"
-    - "host all postgres 10.0.1.11/32 scram-sha-256"
-    - "host replication replicator 10.0.1.12/32 scram-sha-256"
-    - "host postgres rewind 10.0.1.12/32 scram-sha-256"
-    - "host all postgres 10.0.1.12/32 scram-sha-256"
-    - "host replication replicator 10.0.1.13/32 scram-sha-256"
-    - "host postgres rewind 10.0.1.13/32 scram-sha-256"
-    - "host all postgres 10.0.1.13/32 scram-sha-256"
-    - "host postgres,lurus_billing,lurus_provider monitor 10.0.1.11/32 scram-sha-256"
-    - "host lurus_billing,lurus_provider lurus,lurus_rotating 10.0.1.11/32 scram-sha-256"
-    - "host lurus_billing,lurus_provider pgbouncer 10.0.1.11/32 scram-sha-256"
-    - "host lurus_provider provider,provider_rotating 10.0.1.11/32 scram-sha-256"
-    - "host postgres,lurus_billing,lurus_provider monitor 10.0.1.12/32 scram-sha-256"
-    - "host lurus_billing,lurus_provider lurus,lurus_rotating 10.0.1.12/32 scram-sha-256"
-    - "host lurus_billing,lurus_provider pgbouncer 10.0.1.12/32 scram-sha-256"
-    - "host lurus_provider provider,provider_rotating 10.0.1.12/32 scram-sha-256"
-    - "host postgres,lurus_billing,lurus_provider monitor 10.0.1.13/32 scram-sha-256"
-    - "host lurus_billing,lurus_provider lurus,lurus_rotating 10.0.1.13/32 scram-sha-256"
-    - "host lurus_billing,lurus_provider pgbouncer 10.0.1.13/32 scram-sha-256"
-    - "host lurus_provider provider,provider_rotating 10.0.1.13/32 scram-sha-256"
+    - "hostssl all postgres samehost scram-sha-256"
+    - "hostssl replication replicator samehost scram-sha-256"
+    - "local replication replicator scram-sha-256"
+    - "hostssl replication replicator 10.0.1.11/32 scram-sha-256"
+    - "hostssl postgres rewind 10.0.1.11/32 scram-sha-256"
+    - "hostssl all postgres 10.0.1.11/32 scram-sha-256"
+    - "hostssl replication replicator 10.0.1.12/32 scram-sha-256"
+    - "hostssl postgres rewind 10.0.1.12/32 scram-sha-256"
+    - "hostssl all postgres 10.0.1.12/32 scram-sha-256"
+    - "hostssl replication replicator 10.0.1.13/32 scram-sha-256"
+    - "hostssl postgres rewind 10.0.1.13/32 scram-sha-256"
+    - "hostssl all postgres 10.0.1.13/32 scram-sha-256"
+    - "hostssl postgres,lurus_billing,lurus_provider monitor 10.0.1.11/32 scram-sha-256"
+    - "hostssl lurus_billing,lurus_provider lurus,lurus_rotating 10.0.1.11/32 scram-sha-256"
+    - "hostssl lurus_billing,lurus_provider pgbouncer 10.0.1.11/32 scram-sha-256"
+    - "hostssl lurus_provider provider,provider_rotating 10.0.1.11/32 scram-sha-256"
+    - "hostssl postgres,lurus_billing,lurus_provider monitor 10.0.1.12/32 scram-sha-256"
+    - "hostssl lurus_billing,lurus_provider lurus,lurus_rotating 10.0.1.12/32 scram-sha-256"
+    - "hostssl lurus_billing,lurus_provider pgbouncer 10.0.1.12/32 scram-sha-256"
+    - "hostssl lurus_provider provider,provider_rotating 10.0.1.12/32 scram-sha-256"
+    - "hostssl postgres,lurus_billing,lurus_provider monitor 10.0.1.13/32 scram-sha-256"
+    - "hostssl lurus_billing,lurus_provider lurus,lurus_rotating 10.0.1.13/32 scram-sha-256"
+    - "hostssl lurus_billing,lurus_provider pgbouncer 10.0.1.13/32 scram-sha-256"
+    - "hostssl lurus_provider provider,provider_rotating 10.0.1.13/32 scram-sha-256"
 watchdog:
   mode: "off"

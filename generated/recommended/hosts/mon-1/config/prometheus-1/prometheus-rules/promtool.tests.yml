@@ -43,7 +43,7 @@ tests:
             exp_annotations:
               summary: "Alertmanager a is down"
               description: "The other members still send notifications; without any member, none are sent. Check its log on h: it does not start with an invalid configuration."
-              runbook_url: "book/hosts/README.md#alertmanagerdown"
+              runbook_url: "book/hosts/components/alertmanager.md#member-fails"
   - name: "alertmanager: AlertmanagerDown is silent"
     interval: "1m"
     input_series:
@@ -69,7 +69,7 @@ tests:
             exp_annotations:
               summary: "a still uses its old configuration"
               description: "It rejected the new configuration file, so new receivers get no notifications. Its log names the line."
-              runbook_url: "book/hosts/README.md#alertmanagerconfigreloadfailed"
+              runbook_url: "book/hosts/components/alertmanager.md#rejected"
   - name: "alertmanager: AlertmanagerConfigReloadFailed is silent"
     interval: "1m"
     input_series:
@@ -95,7 +95,7 @@ tests:
             exp_annotations:
               summary: "notifications through webhook fail"
               description: "A receiver rejects notifications, or is unreachable. The log of each member says why: most often an expired token or password. Until this is fixed, watch the alerts in the Alertmanager web UI."
-              runbook_url: "book/hosts/README.md#alertmanagernotificationsfailing"
+              runbook_url: "book/hosts/components/alertmanager.md#not-sent"
   - name: "alertmanager: AlertmanagerNotificationsFailing is silent"
     interval: "1m"
     input_series:
@@ -121,6 +121,7 @@ tests:
             exp_annotations:
               summary: "a does not see all Alertmanager members"
               description: "Members that do not see each other send notifications twice. Check that all members run, and that TCP and UDP pass between their cluster ports."
+              runbook_url: "book/hosts/components/alertmanager.md#members"
   - name: "alertmanager: AlertmanagerClusterSplit is silent"
     interval: "1m"
     input_series:
@@ -147,6 +148,7 @@ tests:
             exp_annotations:
               summary: "the backup repository is down"
               description: "No backups are made. PostgreSQL keeps working, and queues its WAL up to a limit until the repository is up again. Read the logs of a on h. If its host is lost, follow \"The backup repository or its host is lost\" in the runbook."
+              runbook_url: "book/hosts/components/backups.md#repository-lost"
   - name: "backups: BackupsDown is silent"
     interval: "1m"
     input_series:
@@ -156,14 +158,14 @@ tests:
       - eval_time: "4m"
         alertname: BackupsDown
         exp_alerts: []
-  - name: "backups: BackupsUntold fires"
+  - name: "backups: BackupsMetricsAbsent fires"
     interval: "1m"
     input_series:
       - series: "up{job=\"another\",instance=\"a\"}"
         values: "1x60"
     alert_rule_test:
       - eval_time: "17m"
-        alertname: BackupsUntold
+        alertname: BackupsMetricsAbsent
         exp_alerts:
           - exp_labels:
               job: backups
@@ -171,32 +173,33 @@ tests:
             exp_annotations:
               summary: "backup metrics are absent"
               description: "The metrics collector does not scrape the repository, so no other backup alert can fire. Compare the collector's scrape jobs with the file that was generated for it."
-  - name: "backups: BackupsUntold is silent"
+              runbook_url: "book/hosts/components/backups.md#no-metrics"
+  - name: "backups: BackupsMetricsAbsent is silent"
     interval: "1m"
     input_series:
       - series: "backup_last_proven_restore_timestamp_seconds{job=\"backups\",instance=\"a\",store=\"s\"}"
         values: "0x60"
     alert_rule_test:
       - eval_time: "17m"
-        alertname: BackupsUntold
+        alertname: BackupsMetricsAbsent
         exp_alerts: []
-  - name: "backups: BackupsUntold is silent"
+  - name: "backups: BackupsMetricsAbsent is silent"
     interval: "1m"
     input_series:
       - series: "up{job=\"backups\",instance=\"a\"}"
         values: "0x60"
     alert_rule_test:
       - eval_time: "17m"
-        alertname: BackupsUntold
+        alertname: BackupsMetricsAbsent
         exp_alerts: []
-  - name: "backups: BackupsRefused fires"
+  - name: "backups: BackupRepositoryUnusable fires"
     interval: "1m"
     input_series:
       - series: "backup_repository_ok{job=\"backups\",instance=\"a\"}"
         values: "0x60"
     alert_rule_test:
       - eval_time: "7m"
-        alertname: BackupsRefused
+        alertname: BackupRepositoryUnusable
         exp_alerts:
           - exp_labels:
               job: backups
@@ -205,15 +208,15 @@ tests:
             exp_annotations:
               summary: "the repository cannot take backups"
               description: "The passphrase, the bucket or its key is wrong, the bucket belongs to another target, or the disk is full. The logs of a say which, and what to do. Then follow \"A backup failed or is missing\" in the runbook."
-              runbook_url: "book/hosts/README.md#backupsrefused"
-  - name: "backups: BackupsRefused is silent"
+              runbook_url: "book/hosts/components/backups.md#not-made"
+  - name: "backups: BackupRepositoryUnusable is silent"
     interval: "1m"
     input_series:
       - series: "backup_repository_ok{job=\"backups\",instance=\"a\"}"
         values: "1x60"
     alert_rule_test:
       - eval_time: "7m"
-        alertname: BackupsRefused
+        alertname: BackupRepositoryUnusable
         exp_alerts: []
   - name: "backups: BackupsDiskFull fires"
     interval: "1m"
@@ -235,6 +238,7 @@ tests:
             exp_annotations:
               summary: "the backup disk has no space for three more backups of each store"
               description: "Without space, no more backups are made, and PostgreSQL queues its WAL. Enlarge the disk, or shorten the retention period with `.keep(…)`: the next backup then deletes the oldest. Do not delete files in the repository by hand, since newer backups depend on older ones."
+              runbook_url: "book/hosts/components/backups.md#disk-full"
   - name: "backups: BackupsDiskFull is silent"
     interval: "1m"
     input_series:
@@ -265,6 +269,7 @@ tests:
             exp_annotations:
               summary: "pg has no recent backup"
               description: "The schedule is: every 6h. The last run failed or did not start, or there has never been one. Follow \"A backup failed or is missing\" in the runbook."
+              runbook_url: "book/hosts/components/backups.md#not-made"
   - name: "backups: BackupLate is silent"
     interval: "1m"
     input_series:
@@ -293,6 +298,7 @@ tests:
             exp_annotations:
               summary: "the last backup of pg failed"
               description: "Older ones are still there, and the next run is at its usual time. Follow \"A backup failed or is missing\" in the runbook."
+              runbook_url: "book/hosts/components/backups.md#not-made"
   - name: "backups: BackupFailed is silent"
     interval: "1m"
     input_series:
@@ -304,14 +310,14 @@ tests:
       - eval_time: "17m"
         alertname: BackupFailed
         exp_alerts: []
-  - name: "backups: RestoreUnproven fires"
+  - name: "backups: RestoreTestOverdue fires"
     interval: "1m"
     input_series:
       - series: "backup_last_proven_restore_timestamp_seconds{job=\"backups\",instance=\"a\",store=\"pg\"}"
         values: "-615601x120"
     alert_rule_test:
       - eval_time: "62m"
-        alertname: RestoreUnproven
+        alertname: RestoreTestOverdue
         exp_alerts:
           - exp_labels:
               job: backups
@@ -321,16 +327,17 @@ tests:
             exp_annotations:
               summary: "the last restore test of pg failed or did not start"
               description: "Nobody knows whether its backups can be restored. The restore test schedule is: sunday 05:00. There may never have been one. Follow \"A restore test failed or missed the RPO\" in the runbook."
-  - name: "backups: RestoreUnproven is silent"
+              runbook_url: "book/hosts/components/backups.md#not-proven"
+  - name: "backups: RestoreTestOverdue is silent"
     interval: "1m"
     input_series:
       - series: "backup_last_proven_restore_timestamp_seconds{job=\"backups\",instance=\"a\",store=\"pg\"}"
         values: "0+60x120"
     alert_rule_test:
       - eval_time: "62m"
-        alertname: RestoreUnproven
+        alertname: RestoreTestOverdue
         exp_alerts: []
-  - name: "backups: RestoreFailed fires"
+  - name: "backups: RestoreTestFailed fires"
     interval: "1m"
     input_series:
       - series: "backup_last_proven_restore_timestamp_seconds{job=\"backups\",instance=\"a\",store=\"pg\"}"
@@ -339,7 +346,7 @@ tests:
         values: "11x60"
     alert_rule_test:
       - eval_time: "3m"
-        alertname: RestoreFailed
+        alertname: RestoreTestFailed
         exp_alerts:
           - exp_labels:
               job: backups
@@ -349,7 +356,8 @@ tests:
             exp_annotations:
               summary: "the last restore test of pg failed"
               description: "If its data were lost now, you might not be able to restore it. Follow \"A restore test failed or missed the RPO\" in the runbook."
-  - name: "backups: RestoreFailed is silent"
+              runbook_url: "book/hosts/components/backups.md#not-proven"
+  - name: "backups: RestoreTestFailed is silent"
     interval: "1m"
     input_series:
       - series: "backup_last_proven_restore_timestamp_seconds{job=\"backups\",instance=\"a\",store=\"pg\"}"
@@ -358,7 +366,7 @@ tests:
         values: "10x60"
     alert_rule_test:
       - eval_time: "3m"
-        alertname: RestoreFailed
+        alertname: RestoreTestFailed
         exp_alerts: []
   - name: "backups: BackupCorrupt fires"
     interval: "1m"
@@ -377,7 +385,7 @@ tests:
             exp_annotations:
               summary: "the newest backup of pg has corrupt pages"
               description: "They were read from the primary's disk, so the live data is damaged too. Follow \"A backup has corrupt pages\" in the runbook."
-              runbook_url: "book/hosts/README.md#backupcorrupt"
+              runbook_url: "book/hosts/components/backups.md#corrupt"
   - name: "backups: BackupCorrupt is silent"
     interval: "1m"
     input_series:
@@ -387,14 +395,14 @@ tests:
       - eval_time: "3m"
         alertname: BackupCorrupt
         exp_alerts: []
-  - name: "backups: RestoreLosesCopies fires"
+  - name: "backups: RestoreTestMissedRpo fires"
     interval: "1m"
     input_series:
       - series: "backup_restore_lost_seconds{job=\"backups\",instance=\"a\",store=\"redis\"}"
         values: "28861x60"
     alert_rule_test:
       - eval_time: "3m"
-        alertname: RestoreLosesCopies
+        alertname: RestoreTestMissedRpo
         exp_alerts:
           - exp_labels:
               job: backups
@@ -404,23 +412,24 @@ tests:
             exp_annotations:
               summary: "redis would have lost more than 8h"
               description: "The last restore test succeeded, but lacked more recent data than the RPO allows. Follow \"A restore test failed or missed the RPO\" in the runbook."
-  - name: "backups: RestoreLosesCopies is silent"
+              runbook_url: "book/hosts/components/backups.md#not-proven"
+  - name: "backups: RestoreTestMissedRpo is silent"
     interval: "1m"
     input_series:
       - series: "backup_restore_lost_seconds{job=\"backups\",instance=\"a\",store=\"redis\"}"
         values: "28860x60"
     alert_rule_test:
       - eval_time: "3m"
-        alertname: RestoreLosesCopies
+        alertname: RestoreTestMissedRpo
         exp_alerts: []
-  - name: "backups: RestoreLosesLog fires"
+  - name: "backups: RestoreTestMissedWalRpo fires"
     interval: "1m"
     input_series:
       - series: "backup_restore_lost_seconds{job=\"backups\",instance=\"a\",store=\"pg\"}"
         values: "121x60"
     alert_rule_test:
       - eval_time: "3m"
-        alertname: RestoreLosesLog
+        alertname: RestoreTestMissedWalRpo
         exp_alerts:
           - exp_labels:
               job: backups
@@ -430,23 +439,24 @@ tests:
             exp_annotations:
               summary: "pg would have lost more than 1m"
               description: "The last restore test succeeded, but lacked more recent data than the RPO allows. Follow \"A restore test failed or missed the RPO\" in the runbook."
-  - name: "backups: RestoreLosesLog is silent"
+              runbook_url: "book/hosts/components/backups.md#not-proven"
+  - name: "backups: RestoreTestMissedWalRpo is silent"
     interval: "1m"
     input_series:
       - series: "backup_restore_lost_seconds{job=\"backups\",instance=\"a\",store=\"pg\"}"
         values: "120x60"
     alert_rule_test:
       - eval_time: "3m"
-        alertname: RestoreLosesLog
+        alertname: RestoreTestMissedWalRpo
         exp_alerts: []
-  - name: "backups: ArchiveStands fires"
+  - name: "backups: WalArchivingStalled fires"
     interval: "1m"
     input_series:
       - series: "backup_archive_newest_timestamp_seconds{job=\"backups\",instance=\"a\",store=\"pg\"}"
         values: "-781x120"
     alert_rule_test:
       - eval_time: "17m"
-        alertname: ArchiveStands
+        alertname: WalArchivingStalled
         exp_alerts:
           - exp_labels:
               job: backups
@@ -456,24 +466,24 @@ tests:
             exp_annotations:
               summary: "WAL archiving of pg has stalled"
               description: "Its servers write a little all the time, and should archive WAL at least every 1m. If their data is lost now, everything since the last archived segment is lost. Follow \"WAL archiving is failing\" in the runbook."
-              runbook_url: "book/hosts/README.md#archivestands"
-  - name: "backups: ArchiveStands is silent"
+              runbook_url: "book/hosts/components/backups.md#cannot-send"
+  - name: "backups: WalArchivingStalled is silent"
     interval: "1m"
     input_series:
       - series: "backup_archive_newest_timestamp_seconds{job=\"backups\",instance=\"a\",store=\"pg\"}"
         values: "0+60x120"
     alert_rule_test:
       - eval_time: "17m"
-        alertname: ArchiveStands
+        alertname: WalArchivingStalled
         exp_alerts: []
-  - name: "backups: ArchiveHole fires"
+  - name: "backups: WalArchiveGap fires"
     interval: "1m"
     input_series:
       - series: "backup_archive_missing_segments{job=\"backups\",instance=\"a\",store=\"pg\"}"
         values: "13x60"
     alert_rule_test:
       - eval_time: "17m"
-        alertname: ArchiveHole
+        alertname: WalArchiveGap
         exp_alerts:
           - exp_labels:
               job: backups
@@ -483,16 +493,17 @@ tests:
             exp_annotations:
               summary: "the WAL archive of pg has a gap"
               description: "Point-in-time recovery past the gap needs a new backup. The repository has started one, which is not complete yet. If this lasts, follow \"A backup failed or is missing\" in the runbook."
-  - name: "backups: ArchiveHole is silent"
+              runbook_url: "book/hosts/components/backups.md#not-made"
+  - name: "backups: WalArchiveGap is silent"
     interval: "1m"
     input_series:
       - series: "backup_archive_missing_segments{job=\"backups\",instance=\"a\",store=\"pg\"}"
         values: "0x60"
     alert_rule_test:
       - eval_time: "17m"
-        alertname: ArchiveHole
+        alertname: WalArchiveGap
         exp_alerts: []
-  - name: "backups: BackupsCannotArchive fires"
+  - name: "backups: BackupsWalArchivingFailing fires"
     interval: "1m"
     input_series:
       - series: "pg_stat_archiver_failed_count{job=\"j\",instance=\"p\",server=\"s\"}"
@@ -501,7 +512,7 @@ tests:
         values: "7x60"
     alert_rule_test:
       - eval_time: "7m"
-        alertname: BackupsCannotArchive
+        alertname: BackupsWalArchivingFailing
         exp_alerts:
           - exp_labels:
               job: j
@@ -510,7 +521,8 @@ tests:
             exp_annotations:
               summary: "WAL archiving is failing on p"
               description: "PostgreSQL queues WAL on its own disk, up to a limit. WAL beyond that is dropped, which leaves a gap in the archive. Follow \"WAL archiving is failing\" in the runbook."
-  - name: "backups: BackupsCannotArchive is silent"
+              runbook_url: "book/hosts/components/backups.md#cannot-send"
+  - name: "backups: BackupsWalArchivingFailing is silent"
     interval: "1m"
     input_series:
       - series: "pg_stat_archiver_failed_count{job=\"j\",instance=\"p\",server=\"s\"}"
@@ -519,16 +531,16 @@ tests:
         values: "0+1x60"
     alert_rule_test:
       - eval_time: "7m"
-        alertname: BackupsCannotArchive
+        alertname: BackupsWalArchivingFailing
         exp_alerts: []
-  - name: "backups: RestoreTooSlow fires"
+  - name: "backups: RestoreTestMissedRto fires"
     interval: "1m"
     input_series:
       - series: "backup_restore_duration_seconds{job=\"backups\",instance=\"a\",store=\"pg\"}"
         values: "1801x60"
     alert_rule_test:
       - eval_time: "3m"
-        alertname: RestoreTooSlow
+        alertname: RestoreTestMissedRto
         exp_alerts:
           - exp_labels:
               job: backups
@@ -538,23 +550,24 @@ tests:
             exp_annotations:
               summary: "the last restore test of pg took longer than the claimed RTO"
               description: "A real restore would take at least as long. Follow \"A restore test failed or missed the RPO\" in the runbook."
-  - name: "backups: RestoreTooSlow is silent"
+              runbook_url: "book/hosts/components/backups.md#not-proven"
+  - name: "backups: RestoreTestMissedRto is silent"
     interval: "1m"
     input_series:
       - series: "backup_restore_duration_seconds{job=\"backups\",instance=\"a\",store=\"pg\"}"
         values: "1800x60"
     alert_rule_test:
       - eval_time: "3m"
-        alertname: RestoreTooSlow
+        alertname: RestoreTestMissedRto
         exp_alerts: []
-  - name: "backups: DataOutgrewRto fires"
+  - name: "backups: DataTooLargeForRto fires"
     interval: "1m"
     input_series:
       - series: "backup_data_bytes{job=\"backups\",instance=\"a\",store=\"pg\"}"
         values: "91226112001x60"
     alert_rule_test:
       - eval_time: "3m"
-        alertname: DataOutgrewRto
+        alertname: DataTooLargeForRto
         exp_alerts:
           - exp_labels:
               job: backups
@@ -564,14 +577,15 @@ tests:
             exp_annotations:
               summary: "pg has more data than can be restored within the claimed RTO"
               description: "Write the real size into `.data(…)` of the backups. `cargo xtask check` then says which RTO holds, and whether the disks suffice."
-  - name: "backups: DataOutgrewRto is silent"
+              runbook_url: "book/hosts/components/backups.md#not-proven"
+  - name: "backups: DataTooLargeForRto is silent"
     interval: "1m"
     input_series:
       - series: "backup_data_bytes{job=\"backups\",instance=\"a\",store=\"pg\"}"
         values: "91226112000x60"
     alert_rule_test:
       - eval_time: "3m"
-        alertname: DataOutgrewRto
+        alertname: DataTooLargeForRto
         exp_alerts: []
   - name: "billing: ServiceInstanceDown fires"
     interval: "1m"
@@ -591,7 +605,7 @@ tests:
             exp_annotations:
               summary: "Service instance a is down"
               description: "The other instances of billing keep serving. Check the instance's logs. It restarts automatically if its process exits."
-              runbook_url: "book/hosts/README.md#serviceinstancedown"
+              runbook_url: "book/hosts/components/billing.md#instance-lost"
   - name: "billing: ServiceInstanceDown is silent"
     interval: "1m"
     input_series:
@@ -618,7 +632,7 @@ tests:
             exp_annotations:
               summary: "Metrics for billing are not being scraped"
               description: "Until this is fixed, no other alert about billing can fire. Compare the running scrape jobs with the generated configuration."
-              runbook_url: "book/hosts/README.md#billingjobabsent"
+              runbook_url: "book/hosts/components/billing.md#not-scraped"
   - name: "billing: BillingJobAbsent is silent"
     interval: "1m"
     input_series:
@@ -645,7 +659,7 @@ tests:
             exp_annotations:
               summary: "Caddy a is down"
               description: "Meanwhile the edge sends requests to the Caddy of another host. Check the end of its log: it shows the line of a configuration error."
-              runbook_url: "book/hosts/README.md#caddydown"
+              runbook_url: "book/hosts/components/caddy.md#instance-fails"
   - name: "caddy: CaddyDown is silent"
     interval: "1m"
     input_series:
@@ -672,6 +686,7 @@ tests:
             exp_annotations:
               summary: "Caddy a has marked upstream 10.0.0.11:18100 as unhealthy"
               description: "Other instances of the service get its requests. Run the readiness check of the unhealthy instance, and read its log."
+              runbook_url: "book/hosts/components/caddy.md#bad-gateway"
   - name: "caddy: CaddyUpstreamUnhealthy is silent"
     interval: "1m"
     input_series:
@@ -701,7 +716,7 @@ tests:
             exp_annotations:
               summary: "more than 5 % of requests through Caddy a fail"
               description: "Its log shows the upstream and the cause of each failed request. If a service returns the errors itself, check that service's log."
-              runbook_url: "book/hosts/README.md#caddyerrors5xx"
+              runbook_url: "book/hosts/components/caddy.md#bad-gateway"
   - name: "caddy: CaddyErrors5xx is silent"
     interval: "1m"
     input_series:
@@ -733,6 +748,7 @@ tests:
             exp_annotations:
               summary: "responses through Caddy a are slow"
               description: "The 95th percentile of the time to first byte is above five seconds. Check the upstream services and their dependencies."
+              runbook_url: "book/hosts/components/caddy.md#slow"
   - name: "caddy: CaddyLatencyHigh is silent"
     interval: "1m"
     input_series:
@@ -762,7 +778,7 @@ tests:
             exp_annotations:
               summary: "ClickHouse a is down"
               description: "No logs are stored while it is down. Check its server log: a full volume or the memory limit stops it."
-              runbook_url: "book/hosts/README.md#clickhousedown"
+              runbook_url: "book/hosts/components/clickhouse.md#server-lost"
   - name: "clickhouse: ClickHouseDown is silent"
     interval: "1m"
     input_series:
@@ -788,6 +804,7 @@ tests:
             exp_annotations:
               summary: "ClickHouse is delaying inserts"
               description: "There are too many small parts: the writer must insert larger batches, at most once a second."
+              runbook_url: "book/hosts/components/clickhouse.md#too-many-parts"
   - name: "clickhouse: ClickHouseInsertsDelayed is silent"
     interval: "1m"
     input_series:
@@ -813,7 +830,7 @@ tests:
             exp_annotations:
               summary: "ClickHouse is rejecting inserts"
               description: "There are far too many small parts: the writer must insert larger batches. Rows that it cannot buffer are lost."
-              runbook_url: "book/hosts/README.md#clickhouseinsertsrejected"
+              runbook_url: "book/hosts/components/clickhouse.md#too-many-parts"
   - name: "clickhouse: ClickHouseInsertsRejected is silent"
     interval: "1m"
     input_series:
@@ -841,6 +858,7 @@ tests:
             exp_annotations:
               summary: "more than 10 % of ClickHouse queries fail"
               description: "`SELECT query, exception FROM system.query_log WHERE type > 2 ORDER BY event_time DESC LIMIT 10` lists them."
+              runbook_url: "book/hosts/components/clickhouse.md#queries-fail"
   - name: "clickhouse: ClickHouseQueriesFailing is silent"
     interval: "1m"
     input_series:
@@ -870,7 +888,7 @@ tests:
             exp_annotations:
               summary: "clickhouse: p fails"
               description: "Applications cannot store their logs. `cargo xtask status` prints the error that they get."
-              runbook_url: "book/hosts/README.md#clickhouseinsertsfail"
+              runbook_url: "book/hosts/components/clickhouse.md#inserts-fail"
   - name: "clickhouse: ClickHouseInsertsFail is silent"
     interval: "1m"
     input_series:
@@ -898,7 +916,7 @@ tests:
             exp_annotations:
               summary: "Consul a is down"
               description: "The catalogue still works while the servers have quorum. Instances on this server's host are missing from the catalogue until it is back. Check its log and its host."
-              runbook_url: "book/hosts/README.md#consulserverdown"
+              runbook_url: "book/hosts/components/consul.md#server-lost"
   - name: "consul: ConsulServerDown is silent"
     interval: "1m"
     input_series:
@@ -923,7 +941,7 @@ tests:
             exp_annotations:
               summary: "a Consul server is missing or lagging"
               description: "`consul operator raft list-peers` shows which server is missing. Without quorum, the catalogue cannot be updated."
-              runbook_url: "book/hosts/README.md#consulunhealthy"
+              runbook_url: "book/hosts/components/consul.md#server-lost"
   - name: "consul: ConsulUnhealthy is silent"
     interval: "1m"
     input_series:
@@ -933,14 +951,14 @@ tests:
       - eval_time: "3m"
         alertname: ConsulUnhealthy
         exp_alerts: []
-  - name: "consul: ConsulElections fires"
+  - name: "consul: ConsulLeaderChanges fires"
     interval: "1m"
     input_series:
       - series: "consul_raft_state_candidate{job=\"consul\",instance=\"a\"}"
         values: "0+2x60"
     alert_rule_test:
       - eval_time: "2m"
-        alertname: ConsulElections
+        alertname: ConsulLeaderChanges
         exp_alerts:
           - exp_labels:
               job: consul
@@ -949,14 +967,15 @@ tests:
             exp_annotations:
               summary: "Consul has frequent leader elections"
               description: "The leader's heartbeats arrive too late: check the servers' CPU, disk and network."
-  - name: "consul: ConsulElections is silent"
+              runbook_url: "book/hosts/components/consul.md#slow"
+  - name: "consul: ConsulLeaderChanges is silent"
     interval: "1m"
     input_series:
       - series: "consul_raft_state_candidate{job=\"consul\",instance=\"a\"}"
         values: "1x60"
     alert_rule_test:
       - eval_time: "2m"
-        alertname: ConsulElections
+        alertname: ConsulLeaderChanges
         exp_alerts: []
   - name: "consul: ConsulLeaderContactSlow fires"
     interval: "1m"
@@ -975,6 +994,7 @@ tests:
             exp_annotations:
               summary: "the Consul leader is slow to reach its followers"
               description: "Above 200 ms an election is likely: check the servers' CPU, disk and network."
+              runbook_url: "book/hosts/components/consul.md#slow"
   - name: "consul: ConsulLeaderContactSlow is silent"
     interval: "1m"
     input_series:
@@ -1002,7 +1022,7 @@ tests:
             exp_annotations:
               summary: "consul: p fails"
               description: "The servers have probably lost their quorum, so the catalogue is out of date. `cargo xtask status` prints the error."
-              runbook_url: "book/hosts/README.md#consulreadsfail"
+              runbook_url: "book/hosts/components/consul.md#reads-fail"
   - name: "consul: ConsulReadsFail is silent"
     interval: "1m"
     input_series:
@@ -1030,6 +1050,7 @@ tests:
             exp_annotations:
               summary: "Consul a is down"
               description: "Instances on its host are missing from the catalogue while it is down. Check its log and its host."
+              runbook_url: "book/hosts/components/consul.md#agent-down"
   - name: "consul-agents: ConsulAgentDown is silent"
     interval: "1m"
     input_series:
@@ -1056,7 +1077,7 @@ tests:
             exp_annotations:
               summary: "etcd a is down"
               description: "etcd works while the other members have quorum; one more failure may stop it. Check its log on h. If the member has lost its volume, replace it: see the runbook."
-              runbook_url: "book/hosts/README.md#etcdmemberdown"
+              runbook_url: "book/hosts/components/etcd.md#member-fails"
   - name: "etcd: EtcdMemberDown is silent"
     interval: "1m"
     input_series:
@@ -1081,7 +1102,7 @@ tests:
             exp_annotations:
               summary: "etcd has lost quorum"
               description: "No leader can be elected. The PostgreSQL primary usually keeps running while it reaches its replicas, but there is no failover. Restart the etcd members, first those that still have their volumes."
-              runbook_url: "book/hosts/README.md#etcdquorumlost"
+              runbook_url: "book/hosts/components/etcd.md#majority-fails"
   - name: "etcd: EtcdQuorumLost is silent"
     interval: "1m"
     input_series:
@@ -1109,7 +1130,7 @@ tests:
             exp_annotations:
               summary: "etcd a has no leader"
               description: "It serves neither reads nor writes. If no member has a leader, quorum is lost. If only this one has none, it is cut off from the others."
-              runbook_url: "book/hosts/README.md#etcdnoleader"
+              runbook_url: "book/hosts/components/etcd.md#majority-fails"
   - name: "etcd: EtcdNoLeader is silent"
     interval: "1m"
     input_series:
@@ -1135,6 +1156,7 @@ tests:
             exp_annotations:
               summary: "etcd a sees frequent leader changes"
               description: "Heartbeats arrive too late: check disk latency and CPU load on the etcd hosts, and the network latency between them."
+              runbook_url: "book/hosts/components/etcd.md#slow"
   - name: "etcd: EtcdLeaderChanges is silent"
     interval: "1m"
     input_series:
@@ -1164,6 +1186,7 @@ tests:
             exp_annotations:
               summary: "WAL fsync on etcd a takes more than 500 ms"
               description: "Latency above the election timeout causes leader elections. Find what else writes to that disk, and move it elsewhere."
+              runbook_url: "book/hosts/components/etcd.md#slow"
   - name: "etcd: EtcdWalFsyncSlow is silent"
     interval: "1m"
     input_series:
@@ -1193,7 +1216,7 @@ tests:
             exp_annotations:
               summary: "etcd a has used 80% of its quota"
               description: "Above the quota, all writes are rejected. Compact and defragment (`etcdctl compaction`, `etcdctl defrag`, one member at a time) as the runbook says, or raise `.quota(…)`."
-              runbook_url: "book/hosts/README.md#etcddatabasenearquota"
+              runbook_url: "book/hosts/components/etcd.md#quota"
   - name: "etcd: EtcdDatabaseNearQuota is silent"
     interval: "1m"
     input_series:
@@ -1221,6 +1244,7 @@ tests:
             exp_annotations:
               summary: "writes through etcd a fail"
               description: "The cause is an election or lost quorum. If it is neither, check its disk and the network."
+              runbook_url: "book/hosts/components/etcd.md#slow"
   - name: "etcd: EtcdProposalsFailing is silent"
     interval: "1m"
     input_series:
@@ -1230,7 +1254,7 @@ tests:
       - eval_time: "7m"
         alertname: EtcdProposalsFailing
         exp_alerts: []
-  - name: "etcd: EtcdMemberListDiffers fires"
+  - name: "etcd: EtcdUnexpectedMembers fires"
     interval: "1m"
     input_series:
       - series: "etcd_network_peer_sent_bytes_total{job=\"etcd\",To=\"1\"}"
@@ -1243,7 +1267,7 @@ tests:
         values: "0+9x60"
     alert_rule_test:
       - eval_time: "12m"
-        alertname: EtcdMemberListDiffers
+        alertname: EtcdUnexpectedMembers
         exp_alerts:
           - exp_labels:
               job: etcd
@@ -1251,8 +1275,8 @@ tests:
             exp_annotations:
               summary: "etcd lists more members than are described"
               description: "They count towards the quorum, so the cluster may not survive the loss of a host. `cargo xtask status` names them, and `cargo xtask rollout` removes them."
-              runbook_url: "book/hosts/README.md#etcdmemberlistdiffers"
-  - name: "etcd: EtcdMemberListDiffers is silent"
+              runbook_url: "book/hosts/components/etcd.md#unexpected-members"
+  - name: "etcd: EtcdUnexpectedMembers is silent"
     interval: "1m"
     input_series:
       - series: "etcd_network_peer_sent_bytes_total{job=\"etcd\",To=\"1\"}"
@@ -1265,7 +1289,7 @@ tests:
         values: "9x60"
     alert_rule_test:
       - eval_time: "12m"
-        alertname: EtcdMemberListDiffers
+        alertname: EtcdUnexpectedMembers
         exp_alerts: []
   - name: "etcd: EtcdQuorumAtRisk fires"
     interval: "1m"
@@ -1284,6 +1308,7 @@ tests:
             exp_annotations:
               summary: "etcd loses quorum if one more member fails"
               description: "Only a bare majority of its members is up. Recover the others before you restart anything else."
+              runbook_url: "book/hosts/components/etcd.md#member-fails"
   - name: "etcd: EtcdQuorumAtRisk is silent"
     interval: "1m"
     input_series:
@@ -1313,7 +1338,7 @@ tests:
             exp_annotations:
               summary: "a is not connected to any Alertmanager"
               description: "Its alerts are not delivered. Compare `alerting` in its configuration with the Alertmanager members. This alert was sent by another server."
-              runbook_url: "book/hosts/README.md#prometheusnoalertmanager"
+              runbook_url: "book/hosts/components/federation.md#no-alerts"
   - name: "federation: PrometheusNoAlertmanager is silent"
     interval: "1m"
     input_series:
@@ -1339,6 +1364,7 @@ tests:
             exp_annotations:
               summary: "a is dropping alert notifications"
               description: "Alertmanager is not responding, or is too slow. Check the Alertmanager members and the network path to them."
+              runbook_url: "book/hosts/components/federation.md#notifications-dropped"
   - name: "federation: PrometheusNotificationsDropped is silent"
     interval: "1m"
     input_series:
@@ -1365,6 +1391,7 @@ tests:
             exp_annotations:
               summary: "Prometheus a is down"
               description: "The servers that it federates keep scraping and alerting. Its own aggregates will have a gap. Check its log and its disk on h: a full volume stops it."
+              runbook_url: "book/hosts/components/federation.md#server-fails"
   - name: "federation: PrometheusDown fires"
     interval: "1m"
     input_series:
@@ -1381,6 +1408,7 @@ tests:
             exp_annotations:
               summary: "Prometheus a is down"
               description: "The servers that it federates keep scraping and alerting. Its own aggregates will have a gap. Check its log and its disk: a full volume stops it."
+              runbook_url: "book/hosts/components/federation.md#server-fails"
   - name: "federation: PrometheusDown is silent"
     interval: "1m"
     input_series:
@@ -1406,7 +1434,7 @@ tests:
             exp_annotations:
               summary: "a failed to reload its configuration"
               description: "It rejected the new files, so new targets and alerts are not in effect. Its log names the line. `cargo xtask verify` finds such a mistake before a rollout."
-              runbook_url: "book/hosts/README.md#prometheusconfigreloadfailed"
+              runbook_url: "book/hosts/components/federation.md#rejected"
   - name: "federation: PrometheusConfigReloadFailed is silent"
     interval: "1m"
     input_series:
@@ -1432,7 +1460,7 @@ tests:
             exp_annotations:
               summary: "rule evaluations are failing on a"
               description: "Their alerts cannot fire. The Rules page shows the error; most often two series match where one is expected."
-              runbook_url: "book/hosts/README.md#prometheusrulefailures"
+              runbook_url: "book/hosts/components/federation.md#no-alerts"
   - name: "federation: PrometheusRuleFailures is silent"
     interval: "1m"
     input_series:
@@ -1458,6 +1486,7 @@ tests:
             exp_annotations:
               summary: "TSDB compactions are failing on a"
               description: "Series stay in memory until it runs out. Check the free space on its volume, and its log."
+              runbook_url: "book/hosts/components/federation.md#compactions"
   - name: "federation: PrometheusCompactionsFailing is silent"
     interval: "1m"
     input_series:
@@ -1485,7 +1514,7 @@ tests:
             exp_annotations:
               summary: "Service instance a is down"
               description: "The other instances of gateway keep serving. Check the instance's logs. It restarts automatically if its process exits."
-              runbook_url: "book/hosts/README.md#serviceinstancedown"
+              runbook_url: "book/hosts/components/gateway.md#instance-lost"
   - name: "gateway: ServiceInstanceDown is silent"
     interval: "1m"
     input_series:
@@ -1512,7 +1541,7 @@ tests:
             exp_annotations:
               summary: "Metrics for gateway are not being scraped"
               description: "Until this is fixed, no other alert about gateway can fire. Compare the running scrape jobs with the generated configuration."
-              runbook_url: "book/hosts/README.md#gatewayjobabsent"
+              runbook_url: "book/hosts/components/gateway.md#not-scraped"
   - name: "gateway: GatewayJobAbsent is silent"
     interval: "1m"
     input_series:
@@ -1538,6 +1567,7 @@ tests:
             exp_annotations:
               summary: "Grafana a is down"
               description: "Its dashboards are unavailable; alerts do not depend on it. Check its log and its host."
+              runbook_url: "book/hosts/components/grafana.md#instance-lost"
   - name: "grafana: GrafanaDown is silent"
     interval: "1m"
     input_series:
@@ -1563,6 +1593,7 @@ tests:
             exp_annotations:
               summary: "datasource queries from a are failing"
               description: "The datasource is not responding. Check whether Prometheus is up. Until it is, choose another server at the top of the dashboard."
+              runbook_url: "book/hosts/components/grafana.md#queries-fail"
   - name: "grafana: GrafanaQueriesFail is silent"
     interval: "1m"
     input_series:
@@ -1589,7 +1620,7 @@ tests:
             exp_annotations:
               summary: "HAProxy a is down"
               description: "Applications on h cannot reach the database through it. Check its logs. It starts even without a database, so the most likely cause is an invalid configuration."
-              runbook_url: "book/hosts/README.md#haproxydown"
+              runbook_url: "book/hosts/components/haproxy.md#instance-fails"
   - name: "haproxy: HAProxyDown is silent"
     interval: "1m"
     input_series:
@@ -1618,6 +1649,7 @@ tests:
             exp_annotations:
               summary: "HAProxy a is at its connection limit for postgres_rw"
               description: "New connections through it wait 10 s, and then fail. Look for lock waits, and for an application that leaks connections."
+              runbook_url: "book/hosts/components/haproxy.md#connection-limit"
   - name: "haproxy: HAProxyBackendSaturated is silent"
     interval: "1m"
     input_series:
@@ -1647,7 +1679,7 @@ tests:
             exp_annotations:
               summary: "HAProxy a finds no PostgreSQL primary"
               description: "Writes wait and then fail. During a failover this lasts less than a minute. If it lasts longer, check whether the members have elected a primary, and whether this host can reach their REST port."
-              runbook_url: "book/hosts/README.md#haproxynoprimary"
+              runbook_url: "book/hosts/components/haproxy.md#writes-refused"
   - name: "haproxy: HAProxyNoPrimary is silent"
     interval: "1m"
     input_series:
@@ -1674,6 +1706,7 @@ tests:
             exp_annotations:
               summary: "HAProxy a finds no up-to-date PostgreSQL replica"
               description: "Meanwhile reads go to the primary, and a failover would lose data. Check the replication lag."
+              runbook_url: "book/hosts/components/haproxy.md#no-replica"
   - name: "haproxy: HAProxyNoReplica is silent"
     interval: "1m"
     input_series:
@@ -1702,7 +1735,7 @@ tests:
             exp_annotations:
               summary: "HAProxy a finds two PostgreSQL primaries (split brain) and refuses writes"
               description: "One of them is isolated and has not noticed. Find out which one holds the leader lock, and stop the other."
-              runbook_url: "book/hosts/README.md#haproxytwoprimaries"
+              runbook_url: "book/hosts/components/haproxy.md#writes-refused"
   - name: "haproxy: HAProxyTwoPrimaries is silent"
     interval: "1m"
     input_series:
@@ -1731,6 +1764,7 @@ tests:
             exp_annotations:
               summary: "clients of postgres_rw are queued at HAProxy a"
               description: "All connections that the database allows are in use. Look for long transactions before raising the limit."
+              runbook_url: "book/hosts/components/haproxy.md#overloaded"
   - name: "haproxy: HAProxyQueueing is silent"
     interval: "1m"
     input_series:
@@ -1758,6 +1792,7 @@ tests:
             exp_annotations:
               summary: "HAProxy a is near its connection limit"
               description: "Beyond `.max_connections(…)` clients wait. Look for applications that leak connections."
+              runbook_url: "book/hosts/components/haproxy.md#overloaded"
   - name: "haproxy: HAProxyConnectionLimit is silent"
     interval: "1m"
     input_series:
@@ -1786,6 +1821,7 @@ tests:
             exp_annotations:
               summary: "HAProxy a cannot connect to postgres_rw"
               description: "A member passes its health check but refuses connections. Check its log and its number of connections."
+              runbook_url: "book/hosts/components/haproxy.md#connect-errors"
   - name: "haproxy: HAProxyConnectErrors is silent"
     interval: "1m"
     input_series:
@@ -1813,7 +1849,7 @@ tests:
             exp_annotations:
               summary: "Service instance a is down"
               description: "The other instances of log keep serving. Check the instance's logs. It restarts automatically if its process exits."
-              runbook_url: "book/hosts/README.md#serviceinstancedown"
+              runbook_url: "book/hosts/components/log.md#instance-lost"
   - name: "log: ServiceInstanceDown is silent"
     interval: "1m"
     input_series:
@@ -1840,7 +1876,7 @@ tests:
             exp_annotations:
               summary: "Metrics for log are not being scraped"
               description: "Until this is fixed, no other alert about log can fire. Compare the running scrape jobs with the generated configuration."
-              runbook_url: "book/hosts/README.md#logjobabsent"
+              runbook_url: "book/hosts/components/log.md#not-scraped"
   - name: "log: LogJobAbsent is silent"
     interval: "1m"
     input_series:
@@ -1867,7 +1903,7 @@ tests:
             exp_annotations:
               summary: "HAProxy a is down"
               description: "Applications on h cannot reach its backends. Check its logs. It starts even without a healthy backend, so the most likely cause is an invalid configuration."
-              runbook_url: "book/hosts/README.md#haproxydown"
+              runbook_url: "book/hosts/components/nats-proxy.md#instance-fails"
   - name: "nats-proxy: HAProxyDown is silent"
     interval: "1m"
     input_series:
@@ -1877,14 +1913,14 @@ tests:
       - eval_time: "4m"
         alertname: HAProxyDown
         exp_alerts: []
-  - name: "nats-proxy: HAProxyNobodyServesNatsNats fires"
+  - name: "nats-proxy: HAProxyBackendDownNatsNats fires"
     interval: "1m"
     input_series:
       - series: "haproxy_backend_status{job=\"nats-proxy\",instance=\"a\",proxy=\"nats-nats\",state=\"UP\"}"
         values: "0x60"
     alert_rule_test:
       - eval_time: "3m"
-        alertname: HAProxyNobodyServesNatsNats
+        alertname: HAProxyBackendDownNatsNats
         exp_alerts:
           - exp_labels:
               job: nats-proxy
@@ -1895,15 +1931,15 @@ tests:
             exp_annotations:
               summary: "HAProxy a has no healthy nats backend"
               description: "Clients go to any member that still accepts connections, or are refused. Check whether nats runs, and whether  can reach it."
-              runbook_url: "book/hosts/README.md#haproxynobodyservesnatsnats"
-  - name: "nats-proxy: HAProxyNobodyServesNatsNats is silent"
+              runbook_url: "book/hosts/components/nats-proxy.md#no-backend"
+  - name: "nats-proxy: HAProxyBackendDownNatsNats is silent"
     interval: "1m"
     input_series:
       - series: "haproxy_backend_status{job=\"nats-proxy\",instance=\"a\",proxy=\"nats-nats\",state=\"UP\"}"
         values: "1x60"
     alert_rule_test:
       - eval_time: "3m"
-        alertname: HAProxyNobodyServesNatsNats
+        alertname: HAProxyBackendDownNatsNats
         exp_alerts: []
   - name: "nats-proxy: HAProxyQueueing fires"
     interval: "1m"
@@ -1922,6 +1958,7 @@ tests:
             exp_annotations:
               summary: "clients of postgres_rw are queued at HAProxy a"
               description: "All connections that the database allows are in use. Look for long transactions before raising the limit."
+              runbook_url: "book/hosts/components/nats-proxy.md#overloaded"
   - name: "nats-proxy: HAProxyQueueing is silent"
     interval: "1m"
     input_series:
@@ -1949,6 +1986,7 @@ tests:
             exp_annotations:
               summary: "HAProxy a is near its connection limit"
               description: "Beyond `.max_connections(…)` clients wait. Look for applications that leak connections."
+              runbook_url: "book/hosts/components/nats-proxy.md#overloaded"
   - name: "nats-proxy: HAProxyConnectionLimit is silent"
     interval: "1m"
     input_series:
@@ -1977,6 +2015,7 @@ tests:
             exp_annotations:
               summary: "HAProxy a cannot connect to postgres_rw"
               description: "A member passes its health check but refuses connections. Check its log and its number of connections."
+              runbook_url: "book/hosts/components/nats-proxy.md#connect-errors"
   - name: "nats-proxy: HAProxyConnectErrors is silent"
     interval: "1m"
     input_series:
@@ -2003,6 +2042,7 @@ tests:
             exp_annotations:
               summary: "NATS a is not monitored"
               description: "The exporter on h is down, so a failure of this server would go unnoticed. Check its log."
+              runbook_url: "book/hosts/components/nats.md#exporter-down"
   - name: "nats: NatsExporterDown is silent"
     interval: "1m"
     input_series:
@@ -2012,14 +2052,14 @@ tests:
       - eval_time: "4m"
         alertname: NatsExporterDown
         exp_alerts: []
-  - name: "nats: NatsServerGone fires"
+  - name: "nats: NatsServerDown fires"
     interval: "1m"
     input_series:
       - series: "up{job=\"nats\",instance=\"a\",host=\"h\"}"
         values: "1x60"
     alert_rule_test:
       - eval_time: "4m"
-        alertname: NatsServerGone
+        alertname: NatsServerDown
         exp_alerts:
           - exp_labels:
               job: nats
@@ -2029,8 +2069,8 @@ tests:
             exp_annotations:
               summary: "NATS a is down"
               description: "Clients have moved to the other servers, if there are any. Streams work while a majority of their replicas is online. Check its log on h."
-              runbook_url: "book/hosts/README.md#natsservergone"
-  - name: "nats: NatsServerGone is silent"
+              runbook_url: "book/hosts/components/nats.md#server-fails"
+  - name: "nats: NatsServerDown is silent"
     interval: "1m"
     input_series:
       - series: "up{job=\"nats\",instance=\"a\",host=\"h\"}"
@@ -2039,7 +2079,7 @@ tests:
         values: "0x60"
     alert_rule_test:
       - eval_time: "4m"
-        alertname: NatsServerGone
+        alertname: NatsServerDown
         exp_alerts: []
   - name: "nats: NatsUnhealthy fires"
     interval: "1m"
@@ -2057,7 +2097,7 @@ tests:
             exp_annotations:
               summary: "NATS a is unhealthy"
               description: "`/healthz` on its monitoring port shows why. Usually JetStream has no leader yet, or a stream is not current. Do not restart other servers until it is healthy."
-              runbook_url: "book/hosts/README.md#natsunhealthy"
+              runbook_url: "book/hosts/components/nats.md#server-fails"
   - name: "nats: NatsUnhealthy is silent"
     interval: "1m"
     input_series:
@@ -2084,6 +2124,7 @@ tests:
             exp_annotations:
               summary: "NATS a is disconnecting slow consumers"
               description: "These clients lose any messages that are not stored in a stream. The server's log names the clients."
+              runbook_url: "book/hosts/components/nats.md#slow-consumers"
   - name: "nats: NatsSlowConsumers is silent"
     interval: "1m"
     input_series:
@@ -2095,14 +2136,14 @@ tests:
       - eval_time: "3m"
         alertname: NatsSlowConsumers
         exp_alerts: []
-  - name: "nats: JetStreamDisabled fires"
+  - name: "nats: NatsJetStreamDisabled fires"
     interval: "1m"
     input_series:
       - series: "jetstream_server_jetstream_disabled{job=\"nats\",instance=\"a\",cluster=\"c\"}"
         values: "1x60"
     alert_rule_test:
       - eval_time: "3m"
-        alertname: JetStreamDisabled
+        alertname: NatsJetStreamDisabled
         exp_alerts:
           - exp_labels:
               job: nats
@@ -2111,17 +2152,17 @@ tests:
             exp_annotations:
               summary: "NATS a has disabled JetStream"
               description: "Its store is corrupt or its disk is full; check its log. If you empty its store, the server resynchronizes its replicas from the others."
-              runbook_url: "book/hosts/README.md#jetstreamdisabled"
-  - name: "nats: JetStreamDisabled is silent"
+              runbook_url: "book/hosts/components/nats.md#disabled"
+  - name: "nats: NatsJetStreamDisabled is silent"
     interval: "1m"
     input_series:
       - series: "jetstream_server_jetstream_disabled{job=\"nats\",instance=\"a\",cluster=\"c\"}"
         values: "0x60"
     alert_rule_test:
       - eval_time: "3m"
-        alertname: JetStreamDisabled
+        alertname: NatsJetStreamDisabled
         exp_alerts: []
-  - name: "nats: JetStreamStorageFull fires"
+  - name: "nats: NatsJetStreamStorageFull fires"
     interval: "1m"
     input_series:
       - series: "gnatsd_varz_jetstream_stats_storage{job=\"nats\",instance=\"a\",server_id=\"s\"}"
@@ -2130,7 +2171,7 @@ tests:
         values: "100x60"
     alert_rule_test:
       - eval_time: "7m"
-        alertname: JetStreamStorageFull
+        alertname: NatsJetStreamStorageFull
         exp_alerts:
           - exp_labels:
               job: nats
@@ -2140,7 +2181,8 @@ tests:
             exp_annotations:
               summary: "NATS a uses more than 85% of its JetStream storage"
               description: "When it is full, publishing fails. Raise `.max_file_store(…)`. Lowering `.max_bytes(…)` of a stream deletes messages."
-  - name: "nats: JetStreamStorageFull is silent"
+              runbook_url: "book/hosts/components/nats.md#storage-full"
+  - name: "nats: NatsJetStreamStorageFull is silent"
     interval: "1m"
     input_series:
       - series: "gnatsd_varz_jetstream_stats_storage{job=\"nats\",instance=\"a\",server_id=\"s\"}"
@@ -2149,16 +2191,16 @@ tests:
         values: "100x60"
     alert_rule_test:
       - eval_time: "7m"
-        alertname: JetStreamStorageFull
+        alertname: NatsJetStreamStorageFull
         exp_alerts: []
-  - name: "nats: JetStreamConsumerBacklog fires"
+  - name: "nats: NatsConsumerBacklog fires"
     interval: "1m"
     input_series:
       - series: "jetstream_consumer_num_pending{job=\"nats\",instance=\"a\",stream_name=\"S\",consumer_name=\"c\",is_consumer_leader=\"true\"}"
         values: "20000x60"
     alert_rule_test:
       - eval_time: "12m"
-        alertname: JetStreamConsumerBacklog
+        alertname: NatsConsumerBacklog
         exp_alerts:
           - exp_labels:
               job: nats
@@ -2168,23 +2210,24 @@ tests:
             exp_annotations:
               summary: "consumer c of stream S has a large backlog"
               description: "It reads more slowly than messages are published, or not at all. Check that its application is running."
-  - name: "nats: JetStreamConsumerBacklog is silent"
+              runbook_url: "book/hosts/components/nats.md#slow-consumers"
+  - name: "nats: NatsConsumerBacklog is silent"
     interval: "1m"
     input_series:
       - series: "jetstream_consumer_num_pending{job=\"nats\",instance=\"a\",stream_name=\"S\",consumer_name=\"c\",is_consumer_leader=\"true\"}"
         values: "5x60"
     alert_rule_test:
       - eval_time: "12m"
-        alertname: JetStreamConsumerBacklog
+        alertname: NatsConsumerBacklog
         exp_alerts: []
-  - name: "nats: JetStreamNoMetaLeader fires"
+  - name: "nats: NatsJetStreamNoMetaLeader fires"
     interval: "1m"
     input_series:
       - series: "jetstream_server_total_streams{job=\"nats\",instance=\"a\",cluster=\"c\",is_meta_leader=\"false\"}"
         values: "3x60"
     alert_rule_test:
       - eval_time: "4m"
-        alertname: JetStreamNoMetaLeader
+        alertname: NatsJetStreamNoMetaLeader
         exp_alerts:
           - exp_labels:
               job: nats
@@ -2193,24 +2236,24 @@ tests:
             exp_annotations:
               summary: "NATS cluster c has no JetStream meta leader"
               description: "Streams cannot be created or moved, and a stream that loses its leader gets no new one. A majority of the servers is down, or the servers cannot reach each other."
-              runbook_url: "book/hosts/README.md#jetstreamnometaleader"
-  - name: "nats: JetStreamNoMetaLeader is silent"
+              runbook_url: "book/hosts/components/nats.md#majority-lost"
+  - name: "nats: NatsJetStreamNoMetaLeader is silent"
     interval: "1m"
     input_series:
       - series: "jetstream_server_total_streams{job=\"nats\",instance=\"a\",cluster=\"c\",is_meta_leader=\"true\"}"
         values: "3x60"
     alert_rule_test:
       - eval_time: "4m"
-        alertname: JetStreamNoMetaLeader
+        alertname: NatsJetStreamNoMetaLeader
         exp_alerts: []
-  - name: "nats: NATSClusterSizeChanged fires"
+  - name: "nats: NatsRoutesMissing fires"
     interval: "1m"
     input_series:
       - series: "gnatsd_varz_remotes{job=\"nats\",instance=\"a\",server_id=\"s\"}"
         values: "1x60"
     alert_rule_test:
       - eval_time: "4m"
-        alertname: NATSClusterSizeChanged
+        alertname: NatsRoutesMissing
         exp_alerts:
           - exp_labels:
               job: nats
@@ -2219,17 +2262,17 @@ tests:
             exp_annotations:
               summary: "NATS a is not connected to all other servers"
               description: "A server is down, or there is a network partition. Streams work while a majority is connected. Check which server is missing from the routes of the others."
-              runbook_url: "book/hosts/README.md#natsclustersizechanged"
-  - name: "nats: NATSClusterSizeChanged is silent"
+              runbook_url: "book/hosts/components/nats.md#server-fails"
+  - name: "nats: NatsRoutesMissing is silent"
     interval: "1m"
     input_series:
       - series: "gnatsd_varz_remotes{job=\"nats\",instance=\"a\",server_id=\"s\"}"
         values: "2x60"
     alert_rule_test:
       - eval_time: "4m"
-        alertname: NATSClusterSizeChanged
+        alertname: NatsRoutesMissing
         exp_alerts: []
-  - name: "nats: JetStreamStreamAlmostFull fires"
+  - name: "nats: NatsStreamAlmostFull fires"
     interval: "1m"
     input_series:
       - series: "jetstream_stream_total_bytes{job=\"nats\",instance=\"a\",stream_name=\"KV_a\"}"
@@ -2238,7 +2281,7 @@ tests:
         values: "100x60"
     alert_rule_test:
       - eval_time: "3m"
-        alertname: JetStreamStreamAlmostFull
+        alertname: NatsStreamAlmostFull
         exp_alerts:
           - exp_labels:
               job: nats
@@ -2247,7 +2290,8 @@ tests:
             exp_annotations:
               summary: "stream KV_a is more than 80% full"
               description: "When it is full, it rejects writes. Check that its consumers are running, or raise its `.max_bytes(…)`."
-  - name: "nats: JetStreamStreamAlmostFull is silent"
+              runbook_url: "book/hosts/components/nats.md#stream-full"
+  - name: "nats: NatsStreamAlmostFull is silent"
     interval: "1m"
     input_series:
       - series: "jetstream_stream_total_bytes{job=\"nats\",instance=\"a\",stream_name=\"KV_a\"}"
@@ -2256,9 +2300,9 @@ tests:
         values: "100x60"
     alert_rule_test:
       - eval_time: "3m"
-        alertname: JetStreamStreamAlmostFull
+        alertname: NatsStreamAlmostFull
         exp_alerts: []
-  - name: "nats: JetStreamUnreadMessagesAtRisk fires"
+  - name: "nats: NatsUnreadMessagesAtRisk fires"
     interval: "1m"
     input_series:
       - series: "jetstream_stream_total_bytes{job=\"nats\",instance=\"a\",stream_name=\"app:log\"}"
@@ -2273,7 +2317,7 @@ tests:
         values: "8x60"
     alert_rule_test:
       - eval_time: "3m"
-        alertname: JetStreamUnreadMessagesAtRisk
+        alertname: NatsUnreadMessagesAtRisk
         exp_alerts:
           - exp_labels:
               job: nats
@@ -2282,7 +2326,8 @@ tests:
             exp_annotations:
               summary: "stream app:log is almost full of unread messages"
               description: "When it is full, it deletes its oldest messages or rejects new ones. Check that its consumers are running, or raise its limit."
-  - name: "nats: JetStreamUnreadMessagesAtRisk is silent"
+              runbook_url: "book/hosts/components/nats.md#stream-full"
+  - name: "nats: NatsUnreadMessagesAtRisk is silent"
     interval: "1m"
     input_series:
       - series: "jetstream_stream_total_bytes{job=\"nats\",instance=\"a\",stream_name=\"app:log\"}"
@@ -2297,9 +2342,9 @@ tests:
         values: "1x60"
     alert_rule_test:
       - eval_time: "3m"
-        alertname: JetStreamUnreadMessagesAtRisk
+        alertname: NatsUnreadMessagesAtRisk
         exp_alerts: []
-  - name: "nats: JetStreamRequestsFail fires"
+  - name: "nats: NatsJetStreamRequestsFail fires"
     interval: "1m"
     input_series:
       - series: "client_probe_success{component=\"nats\",probe=\"p\",host=\"h\"}"
@@ -2308,7 +2353,7 @@ tests:
         values: "0x60"
     alert_rule_test:
       - eval_time: "270s"
-        alertname: JetStreamRequestsFail
+        alertname: NatsJetStreamRequestsFail
         exp_alerts:
           - exp_labels:
               component: nats
@@ -2317,8 +2362,8 @@ tests:
             exp_annotations:
               summary: "nats: p fails"
               description: "Applications cannot log in, or a stream is missing or has no leader. `cargo xtask status` prints the error."
-              runbook_url: "book/hosts/README.md#jetstreamrequestsfail"
-  - name: "nats: JetStreamRequestsFail is silent"
+              runbook_url: "book/hosts/components/nats.md#requests-fail"
+  - name: "nats: NatsJetStreamRequestsFail is silent"
     interval: "1m"
     input_series:
       - series: "client_probe_success{component=\"nats\",probe=\"p\",host=\"h\"}"
@@ -2327,7 +2372,7 @@ tests:
         values: "1x60"
     alert_rule_test:
       - eval_time: "270s"
-        alertname: JetStreamRequestsFail
+        alertname: NatsJetStreamRequestsFail
         exp_alerts: []
   - name: "nginx: EdgeRequestsFail fires"
     interval: "1m"
@@ -2347,7 +2392,7 @@ tests:
             exp_annotations:
               summary: "nginx: p fails"
               description: "Users get an error or no answer. `cargo xtask status` names the instances that are not ready."
-              runbook_url: "book/hosts/README.md#edgerequestsfail"
+              runbook_url: "book/hosts/components/nginx.md#bad-gateway"
   - name: "nginx: EdgeRequestsFail is silent"
     interval: "1m"
     input_series:
@@ -2375,7 +2420,7 @@ tests:
             exp_annotations:
               summary: "Nginx x is down"
               description: "Its exporter and its host are still up. Check its log, for example for a certificate that Nginx cannot read."
-              runbook_url: "book/hosts/README.md#nginxdown"
+              runbook_url: "book/hosts/components/nginx.md#instance-fails"
   - name: "nginx: NginxDown is silent"
     interval: "1m"
     input_series:
@@ -2403,6 +2448,7 @@ tests:
             exp_annotations:
               summary: "Nginx x is dropping connections"
               description: "A worker has no free connections. Raise `.connections(…)` on the component, or add an instance."
+              runbook_url: "book/hosts/components/nginx.md#connections-dropped"
   - name: "nginx: NginxConnectionsDropped is silent"
     interval: "1m"
     input_series:
@@ -2431,7 +2477,7 @@ tests:
             exp_annotations:
               summary: "host h is not reporting metrics"
               description: "The host is down or cut off, or its node exporter has failed. Other alerts about it are not sent meanwhile. `cargo xtask status` shows what still serves."
-              runbook_url: "book/hosts/README.md#hostdown"
+              runbook_url: "book/hosts/components/node-exporter.md#host-down"
   - name: "node-exporter: HostDown is silent"
     interval: "1m"
     input_series:
@@ -2465,7 +2511,7 @@ tests:
             exp_annotations:
               summary: "/ on h is full"
               description: "Stores there refuse writes or stop. Other alerts about this host are not sent meanwhile."
-              runbook_url: "book/hosts/README.md#hostdiskexhausted"
+              runbook_url: "book/hosts/components/node-exporter.md#disk-full"
   - name: "node-exporter: HostDiskExhausted is silent"
     interval: "1m"
     input_series:
@@ -2503,7 +2549,7 @@ tests:
             exp_annotations:
               summary: "/ on h has less than 10 % free disk space"
               description: "A full disk stops databases and message queues at once. Find what is growing with `du -xh -d 2 /`: logs, unused images, WAL retained for a replica that is gone."
-              runbook_url: "book/hosts/README.md#hostdiskfull"
+              runbook_url: "book/hosts/components/node-exporter.md#disk-full"
   - name: "node-exporter: HostDiskFull is silent"
     interval: "1m"
     input_series:
@@ -2517,7 +2563,7 @@ tests:
       - eval_time: "12m"
         alertname: HostDiskFull
         exp_alerts: []
-  - name: "node-exporter: HostDiskFillsInADay fires"
+  - name: "node-exporter: HostDiskFillingUp fires"
     interval: "1m"
     input_series:
       - series: "node_filesystem_avail_bytes{job=\"node-exporter\",instance=\"a\",host=\"h\",device=\"/dev/vda\",fstype=\"ext4\",mountpoint=\"/\"}"
@@ -2526,7 +2572,7 @@ tests:
         values: "100x120"
     alert_rule_test:
       - eval_time: "62m"
-        alertname: HostDiskFillsInADay
+        alertname: HostDiskFillingUp
         exp_alerts:
           - exp_labels:
               job: node-exporter
@@ -2539,7 +2585,8 @@ tests:
             exp_annotations:
               summary: "/ on h will be full within a day at this rate"
               description: "Find what is growing with `du -xh -d 2 /` before it is urgent."
-  - name: "node-exporter: HostDiskFillsInADay is silent"
+              runbook_url: "book/hosts/components/node-exporter.md#disk-full"
+  - name: "node-exporter: HostDiskFillingUp is silent"
     interval: "1m"
     input_series:
       - series: "node_filesystem_avail_bytes{job=\"node-exporter\",instance=\"a\",host=\"h\",device=\"/dev/vda\",fstype=\"ext4\",mountpoint=\"/\"}"
@@ -2548,7 +2595,7 @@ tests:
         values: "100x120"
     alert_rule_test:
       - eval_time: "62m"
-        alertname: HostDiskFillsInADay
+        alertname: HostDiskFillingUp
         exp_alerts: []
   - name: "node-exporter: HostInodesLow fires"
     interval: "1m"
@@ -2572,6 +2619,7 @@ tests:
             exp_annotations:
               summary: "/ on h is running out of inodes"
               description: "Look for a folder with very many small files: `find / -xdev -type d -size +1M`."
+              runbook_url: "book/hosts/components/node-exporter.md#inodes"
   - name: "node-exporter: HostInodesLow is silent"
     interval: "1m"
     input_series:
@@ -2601,7 +2649,7 @@ tests:
             exp_annotations:
               summary: "/dev/vda on h is read-only"
               description: "The kernel remounted it read-only after disk errors: see `dmesg`. Move the programs to another host, then check or replace the disk."
-              runbook_url: "book/hosts/README.md#hostdiskreadonly"
+              runbook_url: "book/hosts/components/node-exporter.md#disk-readonly"
   - name: "node-exporter: HostDiskReadonly is silent"
     interval: "1m"
     input_series:
@@ -2630,6 +2678,7 @@ tests:
             exp_annotations:
               summary: "h has less than 10 % of its memory available"
               description: "The OOM killer kills processes when memory runs out. Compare each member's usage with its limit. The cause may also be a process outside the cluster."
+              runbook_url: "book/hosts/components/node-exporter.md#memory"
   - name: "node-exporter: HostMemoryLow is silent"
     interval: "1m"
     input_series:
@@ -2658,6 +2707,7 @@ tests:
             exp_annotations:
               summary: "CPU usage on h has been above 90 % for 15 minutes"
               description: "Elections and health checks are delayed, and healthy members are treated as failed. Find the busy processes with `top`."
+              runbook_url: "book/hosts/components/node-exporter.md#cpu"
   - name: "node-exporter: HostCpuBusy is silent"
     interval: "1m"
     input_series:
@@ -2667,14 +2717,14 @@ tests:
       - eval_time: "17m"
         alertname: HostCpuBusy
         exp_alerts: []
-  - name: "node-exporter: HostKilledForMemory fires"
+  - name: "node-exporter: HostOomKill fires"
     interval: "1m"
     input_series:
       - series: "node_vmstat_oom_kill{job=\"node-exporter\",instance=\"a\",host=\"h\"}"
         values: "0+1x60"
     alert_rule_test:
       - eval_time: "3m"
-        alertname: HostKilledForMemory
+        alertname: HostOomKill
         exp_alerts:
           - exp_labels:
               job: node-exporter
@@ -2684,14 +2734,15 @@ tests:
             exp_annotations:
               summary: "the OOM killer killed a process on h"
               description: "`dmesg` says which one. A container that reached its limit restarts automatically. Raise the limit, or find out what uses the memory."
-  - name: "node-exporter: HostKilledForMemory is silent"
+              runbook_url: "book/hosts/components/node-exporter.md#memory"
+  - name: "node-exporter: HostOomKill is silent"
     interval: "1m"
     input_series:
       - series: "node_vmstat_oom_kill{job=\"node-exporter\",instance=\"a\",host=\"h\"}"
         values: "3x60"
     alert_rule_test:
       - eval_time: "3m"
-        alertname: HostKilledForMemory
+        alertname: HostOomKill
         exp_alerts: []
   - name: "node-exporter: HostClockUnsynchronised fires"
     interval: "1m"
@@ -2710,6 +2761,7 @@ tests:
             exp_annotations:
               summary: "the clock of h is not synchronised"
               description: "Certificates, leases and the order of log lines depend on it. Check the time service: `timedatectl`, `chronyc tracking`."
+              runbook_url: "book/hosts/components/node-exporter.md#clock"
   - name: "node-exporter: HostClockUnsynchronised is silent"
     interval: "1m"
     input_series:
@@ -2736,6 +2788,7 @@ tests:
             exp_annotations:
               summary: "the clock of h is off by more than 50 ms"
               description: "Check its time service with `chronyc sources`. It may be synchronised to a server whose time is wrong."
+              runbook_url: "book/hosts/components/node-exporter.md#clock"
   - name: "node-exporter: HostClockSkew is silent"
     interval: "1m"
     input_series:
@@ -2745,7 +2798,7 @@ tests:
       - eval_time: "12m"
         alertname: HostClockSkew
         exp_alerts: []
-  - name: "node-exporter: HostConnectionsTracked fires"
+  - name: "node-exporter: HostConntrackNearLimit fires"
     interval: "1m"
     input_series:
       - series: "node_nf_conntrack_entries{job=\"node-exporter\",instance=\"a\",host=\"h\"}"
@@ -2754,7 +2807,7 @@ tests:
         values: "100x60"
     alert_rule_test:
       - eval_time: "7m"
-        alertname: HostConnectionsTracked
+        alertname: HostConntrackNearLimit
         exp_alerts:
           - exp_labels:
               job: node-exporter
@@ -2764,7 +2817,8 @@ tests:
             exp_annotations:
               summary: "the conntrack table on h is almost full"
               description: "New connections are dropped silently when the table is full. Raise `net.netfilter.nf_conntrack_max`, or find the program that opens so many: `conntrack -L | awk '{print $5}' | sort | uniq -c | sort -rn | head`."
-  - name: "node-exporter: HostConnectionsTracked is silent"
+              runbook_url: "book/hosts/components/node-exporter.md#conntrack"
+  - name: "node-exporter: HostConntrackNearLimit is silent"
     interval: "1m"
     input_series:
       - series: "node_nf_conntrack_entries{job=\"node-exporter\",instance=\"a\",host=\"h\"}"
@@ -2773,16 +2827,16 @@ tests:
         values: "100x60"
     alert_rule_test:
       - eval_time: "7m"
-        alertname: HostConnectionsTracked
+        alertname: HostConntrackNearLimit
         exp_alerts: []
-  - name: "node-exporter: HostDiffers fires"
+  - name: "node-exporter: HostConfigDrift fires"
     interval: "1m"
     input_series:
       - series: "described_differences{job=\"node-exporter\",instance=\"a\",host=\"h\",what=\"w\"}"
         values: "1x60"
     alert_rule_test:
       - eval_time: "17m"
-        alertname: HostDiffers
+        alertname: HostConfigDrift
         exp_alerts:
           - exp_labels:
               job: node-exporter
@@ -2792,23 +2846,24 @@ tests:
             exp_annotations:
               summary: "configuration drift on h: w"
               description: "Somebody changed it by hand, or its programs still run with older files. `cargo xtask status --on hosts` shows the command that fixes it. To keep the change, add it to the description."
-  - name: "node-exporter: HostDiffers is silent"
+              runbook_url: "book/hosts/components/node-exporter.md#differences"
+  - name: "node-exporter: HostConfigDrift is silent"
     interval: "1m"
     input_series:
       - series: "described_differences{job=\"node-exporter\",instance=\"a\",host=\"h\",what=\"w\"}"
         values: "0x60"
     alert_rule_test:
       - eval_time: "17m"
-        alertname: HostDiffers
+        alertname: HostConfigDrift
         exp_alerts: []
-  - name: "node-exporter: HostNotCompared fires"
+  - name: "node-exporter: HostDriftCheckOverdue fires"
     interval: "1m"
     input_series:
       - series: "node_textfile_mtime_seconds{job=\"node-exporter\",instance=\"a\",host=\"h\",file=\"/told/described_differences.prom\"}"
         values: "-3600x60"
     alert_rule_test:
       - eval_time: "17m"
-        alertname: HostNotCompared
+        alertname: HostDriftCheckOverdue
         exp_alerts:
           - exp_labels:
               job: node-exporter
@@ -2819,32 +2874,33 @@ tests:
             exp_annotations:
               summary: "the drift check on h has not run for an hour"
               description: "Manual changes there go unnoticed. `systemctl list-timers` on the host shows the timer of the drift check, and the journal of its unit says what failed."
-  - name: "node-exporter: HostNotCompared is silent"
+              runbook_url: "book/hosts/components/node-exporter.md#differences"
+  - name: "node-exporter: HostDriftCheckOverdue is silent"
     interval: "1m"
     input_series:
       - series: "node_textfile_mtime_seconds{job=\"node-exporter\",instance=\"a\",host=\"h\",file=\"/told/described_differences.prom\"}"
         values: "-600x60"
     alert_rule_test:
       - eval_time: "17m"
-        alertname: HostNotCompared
+        alertname: HostDriftCheckOverdue
         exp_alerts: []
-  - name: "node-exporter: HostNotCompared is silent"
+  - name: "node-exporter: HostDriftCheckOverdue is silent"
     interval: "1m"
     input_series:
       - series: "node_textfile_mtime_seconds{job=\"node-exporter\",instance=\"a\",host=\"h\",file=\"/told/described_differences.prom\"}"
         values: "-7200x12 780x60"
     alert_rule_test:
       - eval_time: "17m"
-        alertname: HostNotCompared
+        alertname: HostDriftCheckOverdue
         exp_alerts: []
-  - name: "node-exporter: CertificateExpires fires"
+  - name: "node-exporter: CertificateExpiringSoon fires"
     interval: "1m"
     input_series:
       - series: "certificate_expiry_timestamp_seconds{job=\"node-exporter\",instance=\"a\",host=\"h\",certificate=\"web\"}"
         values: "777600x90"
     alert_rule_test:
       - eval_time: "62m"
-        alertname: CertificateExpires
+        alertname: CertificateExpiringSoon
         exp_alerts:
           - exp_labels:
               job: node-exporter
@@ -2854,14 +2910,15 @@ tests:
             exp_annotations:
               summary: "certificate web on h expires in less than 10 days"
               description: "Browsers and other clients reject an expired certificate. Its renewal has failed, or the new certificate has not reached this host."
-  - name: "node-exporter: CertificateExpires is silent"
+              runbook_url: "book/hosts/components/node-exporter.md#certificate"
+  - name: "node-exporter: CertificateExpiringSoon is silent"
     interval: "1m"
     input_series:
       - series: "certificate_expiry_timestamp_seconds{job=\"node-exporter\",instance=\"a\",host=\"h\",certificate=\"web\"}"
         values: "1209600x90"
     alert_rule_test:
       - eval_time: "62m"
-        alertname: CertificateExpires
+        alertname: CertificateExpiringSoon
         exp_alerts: []
   - name: "node-exporter: ServiceRestarting fires"
     interval: "1m"
@@ -2881,6 +2938,7 @@ tests:
             exp_annotations:
               summary: "web-1 on h keeps crashing"
               description: "Its program has exited at least three times in 15 minutes. Read its log, and check its memory limit."
+              runbook_url: "book/hosts/components/node-exporter.md#crash-loop"
   - name: "node-exporter: ServiceRestarting is silent"
     interval: "1m"
     input_series:
@@ -2910,6 +2968,7 @@ tests:
             exp_annotations:
               summary: "web-1 on h fails its readiness check"
               description: "The other instances get its requests. Read its log, and check the proxies on its host."
+              runbook_url: "book/hosts/components/node-exporter.md#not-ready"
   - name: "node-exporter: ServiceInstanceNotReady is silent"
     interval: "1m"
     input_series:
@@ -2939,7 +2998,7 @@ tests:
             exp_annotations:
               summary: "no instance of web passes its readiness check"
               description: "Read the log of an instance. If the alerts of a store fire too, start with those."
-              runbook_url: "book/hosts/README.md#serviceunavailable"
+              runbook_url: "book/hosts/components/node-exporter.md#not-ready"
   - name: "node-exporter: ServiceUnavailable is silent"
     interval: "1m"
     input_series:
@@ -2970,6 +3029,7 @@ tests:
             exp_annotations:
               summary: "RAID md0 on h is degraded"
               description: "The next disk that fails may take its data. `cat /proc/mdstat` on the host shows which one is missing."
+              runbook_url: "book/hosts/components/node-exporter.md#raid"
   - name: "node-exporter: HostRaidDegraded is silent"
     interval: "1m"
     input_series:
@@ -2997,6 +3057,7 @@ tests:
             exp_annotations:
               summary: "h has needed a reboot for more than a week"
               description: "It has installed updates, such as a kernel, that are not in effect yet."
+              runbook_url: "book/hosts/components/node-exporter.md#reboot-pending"
   - name: "node-exporter: HostRebootPending is silent"
     interval: "1m"
     input_series:
@@ -3005,6 +3066,41 @@ tests:
     alert_rule_test:
       - eval_time: "17m"
         alertname: HostRebootPending
+        exp_alerts: []
+  - name: "node-exporter: ClusterCertificateExpiringSoon fires"
+    interval: "1m"
+    input_series:
+      - series: "certificate_expiry_timestamp_seconds{job=\"node-exporter\",instance=\"a\",host=\"h\",certificate=\"c\",of=\"authority\"}"
+        values: "2505600x90"
+    alert_rule_test:
+      - eval_time: "62m"
+        alertname: ClusterCertificateExpiringSoon
+        exp_alerts:
+          - exp_labels:
+              job: node-exporter
+              of: authority
+              severity: warning
+            exp_annotations:
+              summary: "TLS between members: less than 30 days until expiry (authority)"
+              description: "Once a certificate has expired, members and their clients reject every new connection. Run `cargo xtask secrets rotate` with `--certificates`, or with `--ca` for the CA; `cargo xtask status` prints the whole command."
+              runbook_url: "book/hosts/components/node-exporter.md#certificate"
+  - name: "node-exporter: ClusterCertificateExpiringSoon is silent"
+    interval: "1m"
+    input_series:
+      - series: "certificate_expiry_timestamp_seconds{job=\"node-exporter\",instance=\"a\",host=\"h\",certificate=\"c\",of=\"authority\"}"
+        values: "2678400x90"
+    alert_rule_test:
+      - eval_time: "62m"
+        alertname: ClusterCertificateExpiringSoon
+        exp_alerts: []
+  - name: "node-exporter: ClusterCertificateExpiringSoon is silent"
+    interval: "1m"
+    input_series:
+      - series: "certificate_expiry_timestamp_seconds{job=\"node-exporter\",instance=\"a\",host=\"h\",certificate=\"web\"}"
+        values: "777600x90"
+    alert_rule_test:
+      - eval_time: "62m"
+        alertname: ClusterCertificateExpiringSoon
         exp_alerts: []
   - name: "pg: PatroniDown fires"
     interval: "1m"
@@ -3023,7 +3119,7 @@ tests:
             exp_annotations:
               summary: "Patroni a is down"
               description: "PostgreSQL may still run there without it. If it was the primary, another member has taken over or is about to. Check its log on h."
-              runbook_url: "book/hosts/README.md#patronidown"
+              runbook_url: "book/hosts/components/pg.md#member-down"
   - name: "pg: PatroniDown is silent"
     interval: "1m"
     input_series:
@@ -3051,7 +3147,7 @@ tests:
             exp_annotations:
               summary: "PostgreSQL s has no primary"
               description: "All writes fail. Check whether etcd has quorum, and run `patronictl list`."
-              runbook_url: "book/hosts/README.md#patroninoleader"
+              runbook_url: "book/hosts/components/pg.md#primary-fails"
   - name: "pg: PatroniNoLeader is silent"
     interval: "1m"
     input_series:
@@ -3094,7 +3190,7 @@ tests:
             exp_annotations:
               summary: "PostgreSQL s has two primaries (split brain)"
               description: "One of them is isolated. `patronictl list` on a member that reaches etcd names the right one; stop the other."
-              runbook_url: "book/hosts/README.md#patronitwoleaders"
+              runbook_url: "book/hosts/components/pg.md#two-primaries"
   - name: "pg: PatroniTwoLeaders is silent"
     interval: "1m"
     input_series:
@@ -3124,7 +3220,7 @@ tests:
             exp_annotations:
               summary: "PostgreSQL is not running on a"
               description: "Patroni is still cloning the primary, or cannot start PostgreSQL: its log says which. To reinitialize a damaged member, use `patronictl reinit`."
-              runbook_url: "book/hosts/README.md#patronipostgresdown"
+              runbook_url: "book/hosts/components/pg.md#member-down"
   - name: "pg: PatroniPostgresDown is silent"
     interval: "1m"
     input_series:
@@ -3154,6 +3250,7 @@ tests:
             exp_annotations:
               summary: "replica a is not streaming from the primary"
               description: "It falls behind, and the primary retains only a limited amount of WAL. Check its log: if WAL that it needs has been removed, and it restores none from an archive, reinitialize it with `patronictl reinit`."
+              runbook_url: "book/hosts/components/pg.md#replica-lags"
   - name: "pg: PatroniReplicaNotStreaming is silent"
     interval: "1m"
     input_series:
@@ -3187,6 +3284,7 @@ tests:
             exp_annotations:
               summary: "replication lag of a is above 64 MiB"
               description: "Reads from it are stale, and it cannot be promoted. Check its disk, and look for long-running queries."
+              runbook_url: "book/hosts/components/pg.md#replica-lags"
   - name: "pg: PatroniReplicaLagBytes is silent"
     interval: "1m"
     input_series:
@@ -3218,7 +3316,7 @@ tests:
             exp_annotations:
               summary: "Patroni a has not reached etcd for a minute"
               description: "The primary usually keeps running while it reaches all members. There is no failover, and a demoted primary returns only with etcd. Check etcd and the network to it."
-              runbook_url: "book/hosts/README.md#patronidcsstale"
+              runbook_url: "book/hosts/components/pg.md#store-unreachable"
   - name: "pg: PatroniDcsStale is silent"
     interval: "1m"
     input_series:
@@ -3244,7 +3342,7 @@ tests:
             exp_annotations:
               summary: "PostgreSQL s runs without etcd"
               description: "Failsafe mode is active: writes stop if any member fails. Recover etcd; restart nothing else."
-              runbook_url: "book/hosts/README.md#patronifailsafeactive"
+              runbook_url: "book/hosts/components/pg.md#store-unreachable"
   - name: "pg: PatroniFailsafeActive is silent"
     interval: "1m"
     input_series:
@@ -3270,6 +3368,7 @@ tests:
             exp_annotations:
               summary: "automatic failover of PostgreSQL s is paused"
               description: "It was probably paused for maintenance. `patronictl resume` turns it on again."
+              runbook_url: "book/hosts/components/pg.md#paused"
   - name: "pg: PatroniPaused is silent"
     interval: "1m"
     input_series:
@@ -3297,6 +3396,7 @@ tests:
             exp_annotations:
               summary: "a has settings that need a restart"
               description: "Run `patronictl restart`, replicas first."
+              runbook_url: "book/hosts/components/pg.md#pending-restart"
   - name: "pg: PatroniPendingRestart is silent"
     interval: "1m"
     input_series:
@@ -3327,6 +3427,7 @@ tests:
             exp_annotations:
               summary: "PostgreSQL s has a new primary, n"
               description: "If this was not a planned switchover, find out why the old primary failed."
+              runbook_url: "book/hosts/components/pg.md#primary-fails"
   - name: "pg: PatroniFailover is silent"
     interval: "1m"
     input_series:
@@ -3356,6 +3457,7 @@ tests:
             exp_annotations:
               summary: "PostgreSQL s has no synchronous standby"
               description: "In strict mode, commits wait for one. Otherwise they are lost if the primary fails now. Find the replica that is down or lagging."
+              runbook_url: "book/hosts/components/pg.md#replica-lags"
   - name: "pg: PatroniNoSyncStandby is silent"
     interval: "1m"
     input_series:
@@ -3394,7 +3496,7 @@ tests:
             exp_annotations:
               summary: "pg: p fails"
               description: "Applications cannot connect or commit. `cargo xtask status` prints the error that they get."
-              runbook_url: "book/hosts/README.md#postgreswritesfail"
+              runbook_url: "book/hosts/components/pg.md#no-connections"
   - name: "pg: PostgresWritesFail is silent"
     interval: "1m"
     input_series:
@@ -3422,7 +3524,7 @@ tests:
             exp_annotations:
               summary: "PostgreSQL a has corrupt pages"
               description: "Queries that read them fail, and its disk may be failing. Follow \"A member has corrupt pages\" in the runbook."
-              runbook_url: "book/hosts/README.md#postgrescorrupt"
+              runbook_url: "book/hosts/components/pg.md#corrupt"
   - name: "pg-exporter: PostgresCorrupt is silent"
     interval: "1m"
     input_series:
@@ -3449,7 +3551,7 @@ tests:
             exp_annotations:
               summary: "database d is more than halfway to multixact ID wraparound"
               description: "Vacuum is blocked or too slow, and writes fail at an age of 2.1 billion. Follow \"Transaction IDs are running out\" in the runbook."
-              runbook_url: "book/hosts/README.md#postgreswraparound"
+              runbook_url: "book/hosts/components/pg.md#wraparound"
   - name: "pg-exporter: PostgresWraparound is silent"
     interval: "1m"
     input_series:
@@ -3476,6 +3578,7 @@ tests:
             exp_annotations:
               summary: "queries in database d have been waiting for locks for over a minute"
               description: "Requests that need the same table or rows hang, and use up connections. `cargo xtask queries` names the blocking session."
+              runbook_url: "book/hosts/components/pg.md#lock-waits"
   - name: "pg-exporter: PostgresLockWait is silent"
     interval: "1m"
     input_series:
@@ -3502,6 +3605,7 @@ tests:
             exp_annotations:
               summary: "PostgreSQL a has no metrics"
               description: "The exporter on h does not respond. Connection exhaustion or replication lag would go unnoticed. Check its log."
+              runbook_url: "book/hosts/components/pg.md#exporter-down"
   - name: "pg-exporter: PostgresExporterDown is silent"
     interval: "1m"
     input_series:
@@ -3527,7 +3631,7 @@ tests:
             exp_annotations:
               summary: "PostgreSQL a refuses connections"
               description: "It is down, all of its connections are in use, or it is a replica that is being rebuilt. While the primary is down, all writes fail. Check its log."
-              runbook_url: "book/hosts/README.md#postgresdown"
+              runbook_url: "book/hosts/components/pg.md#no-connections"
   - name: "pg-exporter: PostgresDown is silent"
     interval: "1m"
     input_series:
@@ -3555,6 +3659,7 @@ tests:
             exp_annotations:
               summary: "replica a is more than 30 s behind"
               description: "Reads from it are stale, and it is a poor failover candidate. Check its disk, and look for long queries on it."
+              runbook_url: "book/hosts/components/pg.md#replica-lags"
   - name: "pg-exporter: PostgresReplicationLag is silent"
     interval: "1m"
     input_series:
@@ -3584,6 +3689,7 @@ tests:
             exp_annotations:
               summary: "PostgreSQL a is close to max_connections"
               description: "At the limit, new connections are refused. Look for idle transactions and pools that are too large before raising `.max_connections(…)`."
+              runbook_url: "book/hosts/components/pg.md#no-connections"
   - name: "pg-exporter: PostgresConnectionsHigh is silent"
     interval: "1m"
     input_series:
@@ -3612,6 +3718,7 @@ tests:
             exp_annotations:
               summary: "database d has frequent deadlocks"
               description: "Some transactions were rolled back. The server log shows the statements: they lock the same rows in a different order."
+              runbook_url: "book/hosts/components/pg.md#deadlocks"
   - name: "pg-exporter: PostgresDeadlocks is silent"
     interval: "1m"
     input_series:
@@ -3638,6 +3745,7 @@ tests:
             exp_annotations:
               summary: "a transaction in database d has been open for half an hour"
               description: "It blocks vacuum, so tables bloat. `pg_stat_activity` shows its client; `pg_terminate_backend` ends it."
+              runbook_url: "book/hosts/components/pg.md#long-transaction"
   - name: "pg-exporter: PostgresLongTransaction is silent"
     interval: "1m"
     input_series:
@@ -3666,7 +3774,7 @@ tests:
             exp_annotations:
               summary: "PostgreSQL a retains much WAL for replication slot s"
               description: "The slot's standby or other consumer is down or too slow. At `max_slot_wal_keep_size`, the slot is invalidated. A standby then needs the WAL archive, and any other consumer a new copy. Start it, or drop the slot if it is no longer needed."
-              runbook_url: "book/hosts/README.md#postgresslotretainswal"
+              runbook_url: "book/hosts/components/pg.md#slot"
   - name: "pg-exporter: PostgresSlotRetainsWal is silent"
     interval: "1m"
     input_series:
@@ -3694,7 +3802,7 @@ tests:
             exp_annotations:
               summary: "PostgreSQL a refuses writes, because its disk is nearly full"
               description: "Patroni switches over if a replica has space. Free space on this member before the others fill up too: follow \"The disk of a member is full\" in the runbook."
-              runbook_url: "book/hosts/README.md#postgresdiskfull"
+              runbook_url: "book/hosts/components/pg.md#disk-full"
   - name: "pg-exporter: PostgresDiskFull is silent"
     interval: "1m"
     input_series:
@@ -3704,14 +3812,14 @@ tests:
       - eval_time: "3m"
         alertname: PostgresDiskFull
         exp_alerts: []
-  - name: "pg-exporter: PostgresDiffers fires"
+  - name: "pg-exporter: PostgresConfigDrift fires"
     interval: "1m"
     input_series:
       - series: "described_differences{job=\"pg-exporter\",instance=\"a\",server=\"x\",what=\"w\"}"
         values: "1x60"
     alert_rule_test:
       - eval_time: "17m"
-        alertname: PostgresDiffers
+        alertname: PostgresConfigDrift
         exp_alerts:
           - exp_labels:
               job: pg-exporter
@@ -3721,14 +3829,15 @@ tests:
             exp_annotations:
               summary: "PostgreSQL a has drifted from the description: w"
               description: "Somebody changed it by hand, or the description no longer has it. No role or database is dropped automatically: `cargo xtask status` shows the command that fixes the drift. Or update the description to match."
-  - name: "pg-exporter: PostgresDiffers is silent"
+              runbook_url: "book/hosts/components/pg.md#drift"
+  - name: "pg-exporter: PostgresConfigDrift is silent"
     interval: "1m"
     input_series:
       - series: "described_differences{job=\"pg-exporter\",instance=\"a\",server=\"x\",what=\"w\"}"
         values: "0x60"
     alert_rule_test:
       - eval_time: "17m"
-        alertname: PostgresDiffers
+        alertname: PostgresConfigDrift
         exp_alerts: []
   - name: "pgbouncer: PgBouncerDown fires"
     interval: "1m"
@@ -3746,7 +3855,7 @@ tests:
             exp_annotations:
               summary: "PgBouncer p is down"
               description: "Applications that use it cannot reach the database. Check whether it runs, and read its log."
-              runbook_url: "book/hosts/README.md#pgbouncerdown"
+              runbook_url: "book/hosts/components/pgbouncer.md#instance-fails"
   - name: "pgbouncer: PgBouncerDown is silent"
     interval: "1m"
     input_series:
@@ -3773,6 +3882,7 @@ tests:
             exp_annotations:
               summary: "more than ten clients of d wait for a connection at p"
               description: "Transactions are too slow or too many for the pool. Look for long transactions; a larger pool needs room in max_connections."
+              runbook_url: "book/hosts/components/pgbouncer.md#clients-wait"
   - name: "pgbouncer: PgBouncerClientsWaiting is silent"
     interval: "1m"
     input_series:
@@ -3799,7 +3909,7 @@ tests:
             exp_annotations:
               summary: "clients of d wait more than 5 seconds for a connection at p"
               description: "Either the server refuses connections, as in a stuck failover, or every pooled connection is held by a long transaction."
-              runbook_url: "book/hosts/README.md#pgbouncermaxwait"
+              runbook_url: "book/hosts/components/pgbouncer.md#clients-wait"
   - name: "pgbouncer: PgBouncerMaxWait is silent"
     interval: "1m"
     input_series:
@@ -3827,6 +3937,7 @@ tests:
             exp_annotations:
               summary: "PgBouncer p is near its client limit"
               description: "Clients beyond the limit are refused. Check which application opens them, and raise max_clients if they are intended."
+              runbook_url: "book/hosts/components/pgbouncer.md#clients-wait"
   - name: "pgbouncer: PgBouncerClientLimit is silent"
     interval: "1m"
     input_series:
@@ -3854,7 +3965,7 @@ tests:
             exp_annotations:
               summary: "a is not connected to any Alertmanager"
               description: "Its alerts are not delivered. Compare `alerting` in its configuration with the Alertmanager members. This alert was sent by another server."
-              runbook_url: "book/hosts/README.md#prometheusnoalertmanager"
+              runbook_url: "book/hosts/components/prometheus.md#no-alerts"
   - name: "prometheus: PrometheusNoAlertmanager is silent"
     interval: "1m"
     input_series:
@@ -3880,6 +3991,7 @@ tests:
             exp_annotations:
               summary: "a is dropping alert notifications"
               description: "Alertmanager is not responding, or is too slow. Check the Alertmanager members and the network path to them."
+              runbook_url: "book/hosts/components/prometheus.md#notifications-dropped"
   - name: "prometheus: PrometheusNotificationsDropped is silent"
     interval: "1m"
     input_series:
@@ -3906,7 +4018,7 @@ tests:
             exp_annotations:
               summary: "Prometheus a is down"
               description: "The other servers continue. If none is left, no alerts are sent. Check its log and its disk on h: a full volume stops it."
-              runbook_url: "book/hosts/README.md#prometheusdown"
+              runbook_url: "book/hosts/components/prometheus.md#server-fails"
   - name: "prometheus: PrometheusDown fires"
     interval: "1m"
     input_series:
@@ -3923,7 +4035,7 @@ tests:
             exp_annotations:
               summary: "Prometheus a is down"
               description: "The other servers continue. If none is left, no alerts are sent. Check its log and its disk: a full volume stops it."
-              runbook_url: "book/hosts/README.md#prometheusdown"
+              runbook_url: "book/hosts/components/prometheus.md#server-fails"
   - name: "prometheus: PrometheusDown is silent"
     interval: "1m"
     input_series:
@@ -3949,7 +4061,7 @@ tests:
             exp_annotations:
               summary: "a failed to reload its configuration"
               description: "It rejected the new files, so new targets and alerts are not in effect. Its log names the line. `cargo xtask verify` finds such a mistake before a rollout."
-              runbook_url: "book/hosts/README.md#prometheusconfigreloadfailed"
+              runbook_url: "book/hosts/components/prometheus.md#rejected"
   - name: "prometheus: PrometheusConfigReloadFailed is silent"
     interval: "1m"
     input_series:
@@ -3975,7 +4087,7 @@ tests:
             exp_annotations:
               summary: "rule evaluations are failing on a"
               description: "Their alerts cannot fire. The Rules page shows the error; most often two series match where one is expected."
-              runbook_url: "book/hosts/README.md#prometheusrulefailures"
+              runbook_url: "book/hosts/components/prometheus.md#no-alerts"
   - name: "prometheus: PrometheusRuleFailures is silent"
     interval: "1m"
     input_series:
@@ -4001,6 +4113,7 @@ tests:
             exp_annotations:
               summary: "TSDB compactions are failing on a"
               description: "Series stay in memory until it runs out. Check the free space on its volume, and its log."
+              runbook_url: "book/hosts/components/prometheus.md#compactions"
   - name: "prometheus: PrometheusCompactionsFailing is silent"
     interval: "1m"
     input_series:
@@ -4028,7 +4141,7 @@ tests:
             exp_annotations:
               summary: "Service instance a is down"
               description: "The other instances of provider keep serving. Check the instance's logs. It restarts automatically if its process exits."
-              runbook_url: "book/hosts/README.md#serviceinstancedown"
+              runbook_url: "book/hosts/components/provider.md#instance-lost"
   - name: "provider: ServiceInstanceDown is silent"
     interval: "1m"
     input_series:
@@ -4055,7 +4168,7 @@ tests:
             exp_annotations:
               summary: "Metrics for provider are not being scraped"
               description: "Until this is fixed, no other alert about provider can fire. Compare the running scrape jobs with the generated configuration."
-              runbook_url: "book/hosts/README.md#providerjobabsent"
+              runbook_url: "book/hosts/components/provider.md#not-scraped"
   - name: "provider: ProviderJobAbsent is silent"
     interval: "1m"
     input_series:
@@ -4083,7 +4196,7 @@ tests:
             exp_annotations:
               summary: "Redis a rejects writes"
               description: "It has reached `.max_memory(…)` and can evict nothing, or it cannot write to its disk. `redis-cli info errorstats` counts the first as `OOM`, and the second as `MISCONF`."
-              runbook_url: "book/hosts/README.md#redisrejectswrites"
+              runbook_url: "book/hosts/components/redis.md#refused"
   - name: "redis: RedisRejectsWrites is silent"
     interval: "1m"
     input_series:
@@ -4112,6 +4225,7 @@ tests:
             exp_annotations:
               summary: "Redis a is not monitored"
               description: "The exporter on h is down, so a failure of this member would go unnoticed. Check the exporter's log."
+              runbook_url: "book/hosts/components/redis.md#exporter-down"
   - name: "redis: RedisExporterDown is silent"
     interval: "1m"
     input_series:
@@ -4139,6 +4253,7 @@ tests:
             exp_annotations:
               summary: "Redis a uses more than 90% of its memory"
               description: "At the limit, it rejects writes or evicts keys, depending on its policy. Find the largest keys with `redis-cli --bigkeys`, or raise `.max_memory(…)`."
+              runbook_url: "book/hosts/components/redis.md#refused"
   - name: "redis: RedisMemoryHigh is silent"
     interval: "1m"
     input_series:
@@ -4166,7 +4281,7 @@ tests:
             exp_annotations:
               summary: "Redis a rejects client connections"
               description: "It has reached `maxclients`. `redis-cli client list` shows the connected clients; look for connection pools without a limit."
-              runbook_url: "book/hosts/README.md#redisrejectedconnections"
+              runbook_url: "book/hosts/components/redis.md#refused"
   - name: "redis: RedisRejectedConnections is silent"
     interval: "1m"
     input_series:
@@ -4192,6 +4307,7 @@ tests:
             exp_annotations:
               summary: "Redis a cannot write its data to disk"
               description: "A restart would lose the unsaved data. Check the free space on its volume, and its log."
+              runbook_url: "book/hosts/components/redis.md#refused"
   - name: "redis: RedisPersistenceFailing is silent"
     interval: "1m"
     input_series:
@@ -4220,7 +4336,7 @@ tests:
             exp_annotations:
               summary: "Redis a is down"
               description: "If it was a master, a replica has been promoted. Check its log on h; when it restarts, it replicates the new master, and then fails back automatically."
-              runbook_url: "book/hosts/README.md#redisdown"
+              runbook_url: "book/hosts/components/redis.md#master-fails"
   - name: "redis: RedisDown is silent"
     interval: "1m"
     input_series:
@@ -4246,7 +4362,7 @@ tests:
             exp_annotations:
               summary: "the Redis Cluster is down, according to a"
               description: "A shard has no master, or this member sees no majority of masters. `redis-cli --cluster check` shows which slots are not covered; start a node of that shard."
-              runbook_url: "book/hosts/README.md#redisclusterdown"
+              runbook_url: "book/hosts/components/redis.md#shard-lost"
   - name: "redis: RedisClusterDown is silent"
     interval: "1m"
     input_series:
@@ -4272,7 +4388,7 @@ tests:
             exp_annotations:
               summary: "some Redis Cluster slots have no master, according to a"
               description: "Commands on their keys fail. `redis-cli --cluster check` shows the shard; start one of its nodes."
-              runbook_url: "book/hosts/README.md#redisclusterslotslost"
+              runbook_url: "book/hosts/components/redis.md#shard-lost"
   - name: "redis: RedisClusterSlotsLost is silent"
     interval: "1m"
     input_series:
@@ -4298,6 +4414,7 @@ tests:
             exp_annotations:
               summary: "Redis a does not know all members of its cluster"
               description: "A member was removed, or has never joined. Rerun the task that forms the cluster to add it."
+              runbook_url: "book/hosts/components/redis.md#volume-lost"
   - name: "redis: RedisClusterNodesMissing is silent"
     interval: "1m"
     input_series:
@@ -4324,6 +4441,7 @@ tests:
             exp_annotations:
               summary: "Redis replica a has lost the link to its master"
               description: "Replication lag is growing, and a replica with stale data cannot be promoted. Check the network between the two, and both logs: they also show whether the replication buffer overflows."
+              runbook_url: "book/hosts/components/redis.md#replica-fails"
   - name: "redis: RedisReplicaLinkDown is silent"
     interval: "1m"
     input_series:
@@ -4333,7 +4451,7 @@ tests:
       - eval_time: "4m"
         alertname: RedisReplicaLinkDown
         exp_alerts: []
-  - name: "redis: RedisMastersTogether fires"
+  - name: "redis: RedisMastersColocated fires"
     interval: "1m"
     input_series:
       - series: "redis_instance_info{job=\"redis\",instance=\"a\",host=\"h\",role=\"master\"}"
@@ -4342,7 +4460,7 @@ tests:
         values: "1x60"
     alert_rule_test:
       - eval_time: "12m"
-        alertname: RedisMastersTogether
+        alertname: RedisMastersColocated
         exp_alerts:
           - exp_labels:
               job: redis
@@ -4351,7 +4469,8 @@ tests:
             exp_annotations:
               summary: "host h runs more than one Redis master"
               description: "All keys are served, but a failure of this host would take down several masters at once. Without a majority of masters there is no failover. Start the members that are down; they fail back automatically."
-  - name: "redis: RedisMastersTogether is silent"
+              runbook_url: "book/hosts/components/redis.md#fail-back-1"
+  - name: "redis: RedisMastersColocated is silent"
     interval: "1m"
     input_series:
       - series: "redis_instance_info{job=\"redis\",instance=\"a\",host=\"h\",role=\"master\"}"
@@ -4362,7 +4481,7 @@ tests:
         values: "1x60"
     alert_rule_test:
       - eval_time: "12m"
-        alertname: RedisMastersTogether
+        alertname: RedisMastersColocated
         exp_alerts: []
   - name: "redis: RedisMasterWithoutReplica fires"
     interval: "1m"
@@ -4382,6 +4501,7 @@ tests:
             exp_annotations:
               summary: "Redis master a has no replica"
               description: "If it fails now, there is no failover. Find out which member should replicate it, and why it does not."
+              runbook_url: "book/hosts/components/redis.md#replica-fails"
   - name: "redis: RedisMasterWithoutReplica is silent"
     interval: "1m"
     input_series:
@@ -4411,7 +4531,7 @@ tests:
             exp_annotations:
               summary: "redis: p fails"
               description: "Applications cannot write some or all keys. `cargo xtask status` names the master and prints its error."
-              runbook_url: "book/hosts/README.md#rediswritesfail"
+              runbook_url: "book/hosts/components/redis.md#refused"
   - name: "redis: RedisWritesFail is silent"
     interval: "1m"
     input_series:
@@ -4441,7 +4561,7 @@ tests:
             exp_annotations:
               summary: "Service instance a is down"
               description: "It is the only instance, so sync is unavailable. Check the instance's logs. It restarts automatically if its process exits."
-              runbook_url: "book/hosts/README.md#serviceinstancedown"
+              runbook_url: "book/hosts/components/sync.md#instance-lost"
   - name: "sync: ServiceInstanceDown is silent"
     interval: "1m"
     input_series:
@@ -4468,7 +4588,7 @@ tests:
             exp_annotations:
               summary: "Metrics for sync are not being scraped"
               description: "Until this is fixed, no other alert about sync can fire. Compare the running scrape jobs with the generated configuration."
-              runbook_url: "book/hosts/README.md#syncjobabsent"
+              runbook_url: "book/hosts/components/sync.md#not-scraped"
   - name: "sync: SyncJobAbsent is silent"
     interval: "1m"
     input_series:
@@ -4478,7 +4598,7 @@ tests:
       - eval_time: "7m"
         alertname: SyncJobAbsent
         exp_alerts: []
-  - name: "vip: VipNoHolder fires"
+  - name: "vip: VipUnassigned fires"
     interval: "1m"
     input_series:
       - series: "virtual_ip_held{address=\"10.0.0.100\",host=\"h\"}"
@@ -4487,7 +4607,7 @@ tests:
         values: "0x60"
     alert_rule_test:
       - eval_time: "3m"
-        alertname: VipNoHolder
+        alertname: VipUnassigned
         exp_alerts:
           - exp_labels:
               address: "10.0.0.100"
@@ -4495,8 +4615,8 @@ tests:
             exp_annotations:
               summary: "no host holds 10.0.0.100"
               description: "Users cannot connect. Either no edge is healthy, or keepalived runs nowhere."
-              runbook_url: "book/hosts/README.md#vipnoholder"
-  - name: "vip: VipNoHolder is silent"
+              runbook_url: "book/hosts/components/vip.md#no-holder"
+  - name: "vip: VipUnassigned is silent"
     interval: "1m"
     input_series:
       - series: "virtual_ip_held{address=\"10.0.0.100\",host=\"h\"}"
@@ -4505,9 +4625,9 @@ tests:
         values: "1x60"
     alert_rule_test:
       - eval_time: "3m"
-        alertname: VipNoHolder
+        alertname: VipUnassigned
         exp_alerts: []
-  - name: "vip: VipTwoHolders fires"
+  - name: "vip: VipSplitBrain fires"
     interval: "1m"
     input_series:
       - series: "virtual_ip_held{address=\"10.0.0.100\",host=\"h\"}"
@@ -4516,7 +4636,7 @@ tests:
         values: "1x60"
     alert_rule_test:
       - eval_time: "3m"
-        alertname: VipTwoHolders
+        alertname: VipSplitBrain
         exp_alerts:
           - exp_labels:
               address: "10.0.0.100"
@@ -4524,8 +4644,8 @@ tests:
             exp_annotations:
               summary: "several hosts hold 10.0.0.100"
               description: "They do not receive each other's VRRP packets, and users' connections break at random."
-              runbook_url: "book/hosts/README.md#viptwoholders"
-  - name: "vip: VipTwoHolders is silent"
+              runbook_url: "book/hosts/components/vip.md#two-holders"
+  - name: "vip: VipSplitBrain is silent"
     interval: "1m"
     input_series:
       - series: "virtual_ip_held{address=\"10.0.0.100\",host=\"h\"}"
@@ -4534,5 +4654,5 @@ tests:
         values: "1x60"
     alert_rule_test:
       - eval_time: "3m"
-        alertname: VipTwoHolders
+        alertname: VipSplitBrain
         exp_alerts: []

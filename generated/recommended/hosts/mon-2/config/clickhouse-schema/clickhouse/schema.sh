@@ -5,11 +5,15 @@ set -eu
 umask 077
 # The password is in no argument list.
 cat >/tmp/client.xml <<END
-<config><user>admin</user><password>${CLICKHOUSE_ADMIN_PASSWORD:?}</password></config>
+<config><user>admin</user><password>${CLICKHOUSE_ADMIN_PASSWORD:?}</password><openSSL><client>
+<caConfig>/etc/cluster-tls/ca.crt</caConfig><loadDefaultCAFile>false</loadDefaultCAFile>
+<verificationMode>strict</verificationMode><extendedVerification>true</extendedVerification>
+<invalidCertificateHandler><name>RejectCertificateHandler</name></invalidCertificateHandler>
+</client></openSSL></config>
 END
-server='10.0.2.52:9000'
+server='10.0.2.52:9440'
 ask() {
-  clickhouse-client --config-file=/tmp/client.xml --host="${server%:*}" --port="${server##*:}" --query="$1"
+  clickhouse-client --config-file=/tmp/client.xml --secure --host="${server%:*}" --port="${server##*:}" --query="$1"
 }
 left=60
 until ask 'SELECT 1' >/dev/null 2>/tmp/why; do

@@ -14,7 +14,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is not connected to any Alertmanager"
           description: "Its alerts are not delivered. Compare `alerting` in its configuration with the Alertmanager members. This alert was sent by another server."
-          runbook_url: "book/hosts/README.md#prometheusnoalertmanager"
+          runbook_url: "book/hosts/components/federation.md#no-alerts"
       - alert: PrometheusNotificationsDropped
         expr: "increase(prometheus_notifications_dropped_total{job=\"federation\"}[5m]) > 0"
         for: "5m"
@@ -23,6 +23,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is dropping alert notifications"
           description: "Alertmanager is not responding, or is too slow. Check the Alertmanager members and the network path to them."
+          runbook_url: "book/hosts/components/federation.md#notifications-dropped"
       - alert: PrometheusDown
         expr: "up{job=\"federation\"} == 0"
         for: "2m"
@@ -31,6 +32,7 @@ groups:
         annotations:
           summary: "Prometheus {{ $labels.instance }} is down"
           description: "The servers that it federates keep scraping and alerting. Its own aggregates will have a gap. Check its log and its disk{{ with $labels.host }} on {{ . }}{{ end }}: a full volume stops it."
+          runbook_url: "book/hosts/components/federation.md#server-fails"
       - alert: PrometheusConfigReloadFailed
         expr: "prometheus_config_last_reload_successful{job=\"federation\"} == 0"
         for: "5m"
@@ -39,7 +41,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} failed to reload its configuration"
           description: "It rejected the new files, so new targets and alerts are not in effect. Its log names the line. `cargo xtask verify` finds such a mistake before a rollout."
-          runbook_url: "book/hosts/README.md#prometheusconfigreloadfailed"
+          runbook_url: "book/hosts/components/federation.md#rejected"
       - alert: PrometheusRuleFailures
         expr: "sum by (job, instance) (increase(prometheus_rule_evaluation_failures_total{job=\"federation\"}[5m])) > 0"
         for: "5m"
@@ -48,7 +50,7 @@ groups:
         annotations:
           summary: "rule evaluations are failing on {{ $labels.instance }}"
           description: "Their alerts cannot fire. The Rules page shows the error; most often two series match where one is expected."
-          runbook_url: "book/hosts/README.md#prometheusrulefailures"
+          runbook_url: "book/hosts/components/federation.md#no-alerts"
       - alert: PrometheusCompactionsFailing
         expr: "increase(prometheus_tsdb_compactions_failed_total{job=\"federation\"}[3h]) > 0"
         for: "1m"
@@ -57,3 +59,4 @@ groups:
         annotations:
           summary: "TSDB compactions are failing on {{ $labels.instance }}"
           description: "Series stay in memory until it runs out. Check the free space on its volume, and its log."
+          runbook_url: "book/hosts/components/federation.md#compactions"

@@ -10,7 +10,7 @@ groups:
         annotations:
           summary: "Service instance {{ $labels.instance }} is down"
           description: "The other instances of gateway keep serving. Check the instance's logs. It restarts automatically if its process exits."
-          runbook_url: "book/hosts/README.md#serviceinstancedown"
+          runbook_url: "book/hosts/components/gateway.md#instance-lost"
       - alert: GatewayJobAbsent
         expr: "absent(up{job=\"gateway\"})"
         for: "5m"
@@ -19,4 +19,4 @@ groups:
         annotations:
           summary: "Metrics for gateway are not being scraped"
           description: "Until this is fixed, no other alert about gateway can fire. Compare the running scrape jobs with the generated configuration."
-          runbook_url: "book/hosts/README.md#gatewayjobabsent"
+          runbook_url: "book/hosts/components/gateway.md#not-scraped"

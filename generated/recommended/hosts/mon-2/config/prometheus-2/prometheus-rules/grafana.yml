@@ -12,6 +12,7 @@ groups:
         annotations:
           summary: "Grafana {{ $labels.instance }} is down"
           description: "Its dashboards are unavailable; alerts do not depend on it. Check its log and its host."
+          runbook_url: "book/hosts/components/grafana.md#instance-lost"
       - alert: GrafanaQueriesFail
         expr: "sum by (job, instance) (rate(grafana_http_request_duration_seconds_count{job=\"grafana\",handler=\"/api/ds/query\",status_code=~\"[45]..\"}[5m])) > 0.1"
         for: "5m"
@@ -20,3 +21,4 @@ groups:
         annotations:
           summary: "datasource queries from {{ $labels.instance }} are failing"
           description: "The datasource is not responding. Check whether Prometheus is up. Until it is, choose another server at the top of the dashboard."
+          runbook_url: "book/hosts/components/grafana.md#queries-fail"

@@ -14,7 +14,8 @@ groups:
         annotations:
           summary: "NATS {{ $labels.instance }} is not monitored"
           description: "The exporter{{ with $labels.host }} on {{ . }}{{ end }} is down, so a failure of this server would go unnoticed. Check its log."
-      - alert: NatsServerGone
+          runbook_url: "book/hosts/components/nats.md#exporter-down"
+      - alert: NatsServerDown
         expr: "up{job=\"nats\"} == 1 unless on (job, instance) gnatsd_healthz_status{job=\"nats\"}"
         for: "2m"
         labels:
@@ -22,7 +23,7 @@ groups:
         annotations:
           summary: "NATS {{ $labels.instance }} is down"
           description: "Clients have moved to the other servers, if there are any. Streams work while a majority of their replicas is online. Check its log{{ with $labels.host }} on {{ . }}{{ end }}."
-          runbook_url: "book/hosts/README.md#natsservergone"
+          runbook_url: "book/hosts/components/nats.md#server-fails"
       - alert: NatsUnhealthy
         expr: "max by (job, instance) (gnatsd_healthz_status{job=\"nats\"}) == 1"
         for: "1m"
@@ -31,7 +32,7 @@ groups:
         annotations:
           summary: "NATS {{ $labels.instance }} is unhealthy"
           description: "`/healthz` on its monitoring port shows why. Usually JetStream has no leader yet, or a stream is not current. Do not restart other servers until it is healthy."
-          runbook_url: "book/hosts/README.md#natsunhealthy"
+          runbook_url: "book/hosts/components/nats.md#server-fails"
       - alert: NatsSlowConsumers
         expr: "increase(gnatsd_varz_slow_consumers{job=\"nats\"}[5m]) > 0 unless increase(gnatsd_varz_slow_consumer_stats_clients{job=\"nats\"}[5m]) == 0"
         for: "1m"
@@ -40,7 +41,8 @@ groups:
         annotations:
           summary: "NATS {{ $labels.instance }} is disconnecting slow consumers"
           description: "These clients lose any messages that are not stored in a stream. The server's log names the clients."
-      - alert: JetStreamDisabled
+          runbook_url: "book/hosts/components/nats.md#slow-consumers"
+      - alert: NatsJetStreamDisabled
         expr: "max by (job, instance) (jetstream_server_jetstream_disabled{job=\"nats\"}) == 1"
         for: "1m"
         labels:
@@ -48,8 +50,8 @@ groups:
         annotations:
           summary: "NATS {{ $labels.instance }} has disabled JetStream"
           description: "Its store is corrupt or its disk is full; check its log. If you empty its store, the server resynchronizes its replicas from the others."
-          runbook_url: "book/hosts/README.md#jetstreamdisabled"
-      - alert: JetStreamStorageFull
+          runbook_url: "book/hosts/components/nats.md#disabled"
+      - alert: NatsJetStreamStorageFull
         expr: "gnatsd_varz_jetstream_stats_storage{job=\"nats\"} / (gnatsd_varz_jetstream_config_max_storage{job=\"nats\"} > 0) > 0.85"
         for: "5m"
         labels:
@@ -57,7 +59,8 @@ groups:
         annotations:
           summary: "NATS {{ $labels.instance }} uses more than 85% of its JetStream storage"
           description: "When it is full, publishing fails. Raise `.max_file_store(…)`. Lowering `.max_bytes(…)` of a stream deletes messages."
-      - alert: JetStreamConsumerBacklog
+          runbook_url: "book/hosts/components/nats.md#storage-full"
+      - alert: NatsConsumerBacklog
         expr: "max by (job, stream_name, consumer_name) (jetstream_consumer_num_pending{job=\"nats\",is_consumer_leader=\"true\"}) > 10000"
         for: "10m"
         labels:
@@ -65,7 +68,8 @@ groups:
         annotations:
           summary: "consumer {{ $labels.consumer_name }} of stream {{ $labels.stream_name }} has a large backlog"
           description: "It reads more slowly than messages are published, or not at all. Check that its application is running."
-      - alert: JetStreamNoMetaLeader
+          runbook_url: "book/hosts/components/nats.md#slow-consumers"
+      - alert: NatsJetStreamNoMetaLeader
         expr: "count by (job, cluster) (jetstream_server_total_streams{job=\"nats\"}) unless on (job, cluster) count by (job, cluster) (jetstream_server_total_streams{job=\"nats\",is_meta_leader=\"true\"})"
         for: "2m"
         labels:
@@ -73,8 +77,8 @@ groups:
         annotations:
           summary: "NATS cluster {{ $labels.cluster }} has no JetStream meta leader"
           description: "Streams cannot be created or moved, and a stream that loses its leader gets no new one. A majority of the servers is down, or the servers cannot reach each other."
-          runbook_url: "book/hosts/README.md#jetstreamnometaleader"
-      - alert: NATSClusterSizeChanged
+          runbook_url: "book/hosts/components/nats.md#majority-lost"
+      - alert: NatsRoutesMissing
         expr: "min by (job, instance) (gnatsd_varz_remotes{job=\"nats\"}) < 2"
         for: "2m"
         labels:
@@ -82,8 +86,8 @@ groups:
         annotations:
           summary: "NATS {{ $labels.instance }} is not connected to all other servers"
           description: "A server is down, or there is a network partition. Streams work while a majority is connected. Check which server is missing from the routes of the others."
-          runbook_url: "book/hosts/README.md#natsclustersizechanged"
-      - alert: JetStreamStreamAlmostFull
+          runbook_url: "book/hosts/components/nats.md#server-fails"
+      - alert: NatsStreamAlmostFull
         expr: "max by (job, stream_name) (jetstream_stream_total_bytes{job=\"nats\",stream_name=~\"KV_.+|OBJ_.+\"} / (jetstream_stream_limit_bytes{job=\"nats\"} > 0) > 0.8 or jetstream_stream_total_messages{job=\"nats\",stream_name=~\"KV_.+|OBJ_.+\"} / (jetstream_stream_limit_messages{job=\"nats\"} > 0) > 0.8)"
         for: "1m"
         labels:
@@ -91,7 +95,8 @@ groups:
         annotations:
           summary: "stream {{ $labels.stream_name }} is more than 80% full"
           description: "When it is full, it rejects writes. Check that its consumers are running, or raise its `.max_bytes(…)`."
-      - alert: JetStreamUnreadMessagesAtRisk
+          runbook_url: "book/hosts/components/nats.md#stream-full"
+      - alert: NatsUnreadMessagesAtRisk
         expr: "max by (job, stream_name) (jetstream_stream_total_bytes{job=\"nats\",stream_name!~\"KV_.+|OBJ_.+\"} / (jetstream_stream_limit_bytes{job=\"nats\"} > 0) > 0.8 or jetstream_stream_total_messages{job=\"nats\",stream_name!~\"KV_.+|OBJ_.+\"} / (jetstream_stream_limit_messages{job=\"nats\"} > 0) > 0.8) and max by (job, stream_name) (jetstream_consumer_num_pending{job=\"nats\"} + jetstream_consumer_num_ack_pending{job=\"nats\"}) / max by (job, stream_name) (jetstream_stream_total_messages{job=\"nats\"}) > 0.8"
         for: "1m"
         labels:
@@ -99,7 +104,8 @@ groups:
         annotations:
           summary: "stream {{ $labels.stream_name }} is almost full of unread messages"
           description: "When it is full, it deletes its oldest messages or rejects new ones. Check that its consumers are running, or raise its limit."
-      - alert: JetStreamRequestsFail
+          runbook_url: "book/hosts/components/nats.md#stream-full"
+      - alert: NatsJetStreamRequestsFail
         expr: "max by (component, probe) (client_probe_success{component=\"nats\"}) == 0"
         for: "150s"
         labels:
@@ -107,4 +113,4 @@ groups:
         annotations:
           summary: "{{ $labels.component }}: {{ $labels.probe }} fails"
           description: "Applications cannot log in, or a stream is missing or has no leader. `cargo xtask status` prints the error."
-          runbook_url: "book/hosts/README.md#jetstreamrequestsfail"
+          runbook_url: "book/hosts/components/nats.md#requests-fail"

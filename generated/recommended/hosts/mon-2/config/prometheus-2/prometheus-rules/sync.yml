@@ -10,7 +10,7 @@ groups:
         annotations:
           summary: "Service instance {{ $labels.instance }} is down"
           description: "It is the only instance, so sync is unavailable. Check the instance's logs. It restarts automatically if its process exits."
-          runbook_url: "book/hosts/README.md#serviceinstancedown"
+          runbook_url: "book/hosts/components/sync.md#instance-lost"
       - alert: SyncJobAbsent
         expr: "absent(up{job=\"sync\"})"
         for: "5m"
@@ -19,4 +19,4 @@ groups:
         annotations:
           summary: "Metrics for sync are not being scraped"
           description: "Until this is fixed, no other alert about sync can fire. Compare the running scrape jobs with the generated configuration."
-          runbook_url: "book/hosts/README.md#syncjobabsent"
+          runbook_url: "book/hosts/components/sync.md#not-scraped"

@@ -2,7 +2,7 @@
 groups:
   - name: vip
     rules:
-      - alert: VipNoHolder
+      - alert: VipUnassigned
         expr: "sum by (address) (virtual_ip_held{address=\"10.0.0.100\"}) == 0 unless on () client_probe_success{probe=~\".* through 10.0.0.100\"} == 1"
         for: "1m"
         labels:
@@ -10,8 +10,8 @@ groups:
         annotations:
           summary: "no host holds {{ $labels.address }}"
           description: "Users cannot connect. Either no edge is healthy, or keepalived runs nowhere."
-          runbook_url: "book/hosts/README.md#vipnoholder"
-      - alert: VipTwoHolders
+          runbook_url: "book/hosts/components/vip.md#no-holder"
+      - alert: VipSplitBrain
         expr: "sum by (address) (virtual_ip_held{address=\"10.0.0.100\"}) > 1"
         for: "1m"
         labels:
@@ -19,4 +19,4 @@ groups:
         annotations:
           summary: "several hosts hold {{ $labels.address }}"
           description: "They do not receive each other's VRRP packets, and users' connections break at random."
-          runbook_url: "book/hosts/README.md#viptwoholders"
+          runbook_url: "book/hosts/components/vip.md#two-holders"

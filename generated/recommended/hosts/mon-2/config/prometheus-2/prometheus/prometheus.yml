@@ -111,99 +111,105 @@ scrape_configs:
           instance: clickhouse-1
           host: mon-2
   - job_name: consul
+    scheme: https
+    tls_config:
+      ca_file: /etc/cluster-tls/ca.crt
     metrics_path: /v1/agent/metrics
     params:
       format:
         - prometheus
     static_configs:
       - targets:
-          - "10.0.1.21:8500"
+          - "10.0.1.21:8501"
         labels:
           instance: consul-1
           host: nats-1
       - targets:
-          - "10.0.1.22:8500"
+          - "10.0.1.22:8501"
         labels:
           instance: consul-2
           host: nats-2
       - targets:
-          - "10.0.1.23:8500"
+          - "10.0.1.23:8501"
         labels:
           instance: consul-3
           host: nats-3
   - job_name: consul-agents
+    scheme: https
+    tls_config:
+      ca_file: /etc/cluster-tls/ca.crt
     metrics_path: /v1/agent/metrics
     params:
       format:
         - prometheus
     static_configs:
       - targets:
-          - "10.0.1.41:8500"
+          - "10.0.1.41:8501"
         labels:
           instance: consul-agents-app-1
           host: app-1
       - targets:
-          - "10.0.1.42:8500"
+          - "10.0.1.42:8501"
         labels:
           instance: consul-agents-app-2
           host: app-2
       - targets:
-          - "10.0.1.43:8500"
+          - "10.0.1.43:8501"
         labels:
           instance: consul-agents-app-3
           host: app-3
       - targets:
-          - "10.0.1.10:8500"
+          - "10.0.1.10:8501"
         labels:
           instance: consul-agents-pg-1
           host: pg-1
       - targets:
-          - "10.0.1.11:8500"
+          - "10.0.1.11:8501"
         labels:
           instance: consul-agents-pg-2
           host: pg-2
       - targets:
-          - "10.0.1.12:8500"
+          - "10.0.1.12:8501"
         labels:
           instance: consul-agents-pg-3
           host: pg-3
       - targets:
-          - "10.0.1.31:8500"
+          - "10.0.1.31:8501"
         labels:
           instance: consul-agents-redis-1
           host: redis-1
       - targets:
-          - "10.0.1.32:8500"
+          - "10.0.1.32:8501"
         labels:
           instance: consul-agents-redis-2
           host: redis-2
       - targets:
-          - "10.0.1.33:8500"
+          - "10.0.1.33:8501"
         labels:
           instance: consul-agents-redis-3
           host: redis-3
       - targets:
-          - "10.0.1.34:8500"
+          - "10.0.1.34:8501"
         labels:
           instance: consul-agents-redis-4
           host: redis-4
       - targets:
-          - "10.0.1.35:8500"
+          - "10.0.1.35:8501"
         labels:
           instance: consul-agents-redis-5
           host: redis-5
       - targets:
-          - "10.0.1.36:8500"
+          - "10.0.1.36:8501"
         labels:
           instance: consul-agents-redis-6
           host: redis-6
       - targets:
-          - "10.0.1.51:8500"
+          - "10.0.1.51:8501"
         labels:
           instance: consul-agents-mon-1
           host: mon-1
       - targets:
-          - "10.0.1.52:8500"
+          - "10.0.1.52:8501"
         labels:
           instance: consul-agents-mon-2
           host: mon-2
@@ -453,6 +459,9 @@ scrape_configs:
           instance: node-exporter-mon-2
           host: mon-2
   - job_name: pg
+    scheme: https
+    tls_config:
+      ca_file: /etc/cluster-tls/ca.crt
     metrics_path: /metrics
     static_configs:
       - targets:
@@ -545,37 +554,37 @@ scrape_configs:
         labels:
           instance: redis-1
           host: redis-1
-          __param_target: "redis://10.0.1.31:7001"
+          __param_target: "rediss://10.0.1.31:7501"
       - targets:
           - "10.0.1.32:9121"
         labels:
           instance: redis-2
           host: redis-2
-          __param_target: "redis://10.0.1.32:7002"
+          __param_target: "rediss://10.0.1.32:7502"
       - targets:
           - "10.0.1.33:9121"
         labels:
           instance: redis-3
           host: redis-3
-          __param_target: "redis://10.0.1.33:7003"
+          __param_target: "rediss://10.0.1.33:7503"
       - targets:
           - "10.0.1.36:9121"
         labels:
           instance: redis-4
           host: redis-6
-          __param_target: "redis://10.0.1.36:7004"
+          __param_target: "rediss://10.0.1.36:7504"
       - targets:
           - "10.0.1.34:9121"
         labels:
           instance: redis-5
           host: redis-4
-          __param_target: "redis://10.0.1.34:7005"
+          __param_target: "rediss://10.0.1.34:7505"
       - targets:
           - "10.0.1.35:9121"
         labels:
           instance: redis-6
           host: redis-5
-          __param_target: "redis://10.0.1.35:7006"
+          __param_target: "rediss://10.0.1.35:7506"
   - job_name: sync
     metrics_path: /metrics
     static_configs:

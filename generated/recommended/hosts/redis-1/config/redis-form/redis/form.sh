@@ -8,9 +8,9 @@ set -u
 # One line per shard: the slots that it gets when the cluster is formed (`-`: it is to have none), then its members; the first one
 # is the initial master.
 SHARDS='
-0-5460 10.0.1.31:7001 10.0.1.36:7004
-5461-10922 10.0.1.32:7002 10.0.1.34:7005
-10923-16383 10.0.1.33:7003 10.0.1.35:7006
+0-5460 10.0.1.31:7501 10.0.1.36:7504
+5461-10922 10.0.1.32:7502 10.0.1.34:7505
+10923-16383 10.0.1.33:7503 10.0.1.35:7506
 '
 PATIENCE=120 # seconds until it gives up
 
@@ -27,7 +27,7 @@ survey() {
     *:*)
       echo "@ $word"
       printf 'CLUSTER INFO\nCLUSTER NODES\nDBSIZE\nINFO replication\nACL DRYRUN default psync x 1\nFUNCTION LIST LIBRARYNAME unfilled\n' |
-        timeout 5 redis-cli -h "${word%:*}" -p "${word##*:}" 2>&1 | tr -d '\r'
+        timeout 5 redis-cli --tls --cacert /etc/cluster-tls/ca.crt -h "${word%:*}" -p "${word##*:}" 2>&1 | tr -d '\r'
       ;;
     esac
   done
@@ -233,10 +233,10 @@ decide() {
     }'
 }
 
-# Runs a command of `redis-cli --cluster` and prints what it does, without its progress bars. It may take its time, but one that
+# Runs a command of `redis-cli --tls --cacert /etc/cluster-tls/ca.crt --cluster` and prints what it does, without its progress bars. It may take its time, but one that
 # fails again and again must come to an end.
 cluster() {
-  redis-cli --cluster "$@" 2>&1 </dev/null | while read -r line; do
+  redis-cli --tls --cacert /etc/cluster-tls/ca.crt --cluster "$@" 2>&1 </dev/null | while read -r line; do
     case $line in Moving* | \*\*\** | \[ERR* | ERR*) echo "$line" ;; esac
   done
   runs=$((runs + 1))
@@ -259,12 +259,12 @@ while :; do
       FUNCTION\ LOAD\ *)
         # Clients keep calling the same functions after their keys have moved here.
         from=$3
-        timeout 5 redis-cli -h "${from%:*}" -p "${from##*:}" --raw FUNCTION DUMP </dev/null | head -c -1 |
-          timeout 5 redis-cli -h "${member%:*}" -p "${member##*:}" -x FUNCTION RESTORE
+        timeout 5 redis-cli --tls --cacert /etc/cluster-tls/ca.crt -h "${from%:*}" -p "${from##*:}" --raw FUNCTION DUMP </dev/null | head -c -1 |
+          timeout 5 redis-cli --tls --cacert /etc/cluster-tls/ca.crt -h "${member%:*}" -p "${member##*:}" -x FUNCTION RESTORE
         set -- FUNCTION LOAD "$MARK"
         ;;
       esac
-      echo "$member: $command: $(timeout 5 redis-cli -h "${member%:*}" -p "${member##*:}" "$@" 2>&1 </dev/null)"
+      echo "$member: $command: $(timeout 5 redis-cli --tls --cacert /etc/cluster-tls/ca.crt -h "${member%:*}" -p "${member##*:}" "$@" 2>&1 </dev/null)"
     done
     reason=
     ;;
