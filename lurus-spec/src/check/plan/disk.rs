@@ -131,6 +131,7 @@ mod tests {
         let mut cluster = cluster();
         cluster.add(Etcd::new("etcd").on(NODES));
         let mut plan = plan(&cluster, "local");
+        plan.journal = None;
         plan.workloads[0].volumes[0].size = Size::gib(10);
         let hosts = plan.inventory.hosts().iter().map(|host| Host {
             disk,
