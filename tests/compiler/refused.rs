@@ -98,7 +98,10 @@ fn ports() {
 #[test]
 fn needs() {
     refuses(&["L0401"], |parts| {
-        parts.patroni = |patroni| patroni.etcd(&empty().add(Etcd::new("elsewhere")));
+        parts.patroni = |_| {
+            let etcd = empty().add(Etcd::new("elsewhere"));
+            Patroni::new("pg").on(NODES).etcd(&etcd).database("app")
+        };
     });
 }
 

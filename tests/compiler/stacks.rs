@@ -248,6 +248,7 @@ fn mastodon() -> Cluster {
             .serves(VirtualHost::new(name).route("/", web.http()).with(events))
             .serves(VirtualHost::new(www).redirects_to(name)),
     );
+    cluster.accept("L0931", "Rails reads X-Forwarded-For from the right");
     recoverable(cluster, &redis, &web)
 }
 

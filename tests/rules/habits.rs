@@ -556,11 +556,12 @@ fn numbers_domains_and_borrowed_keys_are_values() {
         .env("WORKERS", 4)
         .env("DEBUG", false)
         .env("SITE", "https://" + domain + "/");
-    cluster.add(
+    let web = cluster.add(
         web.env("A", &key)
             .env("B", "hex:" + &key)
             .reaches(domain, 443),
     );
+    cluster.connection_files(&web);
     let file = generated(&cluster, "/web.env");
     let expected = "A=\"${COOKIES}\"\nB=\"hex:${COOKIES}\"\nDEBUG=false\nSITE=https://example.com/\nWORKERS=4\n";
     assert!(file.ends_with(expected), "{file}");

@@ -44,7 +44,7 @@ struct Home(TempDir);
 impl Home {
     /// `engine` is the body of the double of `docker`.
     fn new(engine: &str) -> Self {
-        let programs = "dpkg-query dpkg apt-cache apt-get systemctl systemd-tmpfiles getent ufw nft iptables unshare ss sysctl flock setsid chronyc";
+        let programs = "dpkg-query dpkg apt-cache apt-get systemctl journalctl systemd-tmpfiles getent ufw nft iptables unshare ss sysctl flock setsid chronyc";
         let mut programs: Vec<_> = programs.split(' ').map(|name| (name, SYSTEM)).collect();
         let engine = format!("#!/bin/sh\n{engine}\n");
         programs.push(("docker", &engine));

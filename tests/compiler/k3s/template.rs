@@ -35,11 +35,12 @@ fn applied(compiled: &Compiled) -> Vec<Json> {
 #[test]
 fn it_takes_nothing_from_the_other_targets() {
     assert_eq!(codes(&BOTH[0].warnings), codes(&SHOP.warnings));
+    let without = compiled(&edited(shop::clusters().remove(0), Nginx::compress));
     for path in [
         "shop/hosts/node-1/docker-compose.yml",
         "shop/local/docker-compose.edge.yml",
     ] {
-        assert_eq!(read(&BOTH[0], path), read(&SHOP, path));
+        assert_eq!(read(&BOTH[0], path), read(&without, path));
     }
     for (path, text) in [
         ("edge.yaml", "cert-manager.io/issuer: edge"),

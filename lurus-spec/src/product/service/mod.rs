@@ -252,7 +252,7 @@ pub struct Service {
     readiness: Option<Setting<Check>>,
     /// The check that shows whether an instance hangs and has to be restarted. It must not depend on anything else: if it
     /// queried a database, a database outage would restart every instance.
-    /// In a cluster without the target `k3s`, it is an error (`L0920`).
+    /// It is an error (`L0920`) if no target of the cluster runs such checks.
     #[option(
         default = "no check",
         cost = "recreate",
