@@ -299,8 +299,9 @@ fn stores(all: &mut Vec<Case>) {
 fn edges(all: &mut Vec<Case>) {
     let mut of = component!(all, Nginx, edge);
     plain! { of, NUMBERS; tries connections client_requests workers }
-    flags! { of; proxy_protocol underscores_in_headers compress buffer_on_disk buffer_in_memory log_errors_only }
+    flags! { of; proxy_protocol underscores_in_headers compress buffer_on_disk log_errors_only }
     calls! { of, v;
+        "false" => buffer_in_memory(),
         DOMAINS => serves(site(v)),
         RANGES => behind(v),
         NAMES => certificate(Certificate::new(v).covers("example.org")),

@@ -164,10 +164,11 @@ impl World {
             .iter_mut()
             .filter(|(_, host)| host.next.is_some())
         {
-            if step
-                .lines
-                .contains(&Hosts::roll(commit.plan(), name, "take"))
-            {
+            let take = Hosts::roll(commit.plan(), name, "take");
+            // It may be an argument of `on_host`.
+            let argument = format!("'{take}'");
+            let mut lines = step.lines.iter();
+            if lines.any(|line| *line == take || line.contains(&argument)) {
                 host.take();
             }
         }

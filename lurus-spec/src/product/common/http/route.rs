@@ -624,7 +624,7 @@ impl Nested for Route {
     fn leaves(&self, leaves: &mut Leaves) {
         let Self {
             path: _,
-            pattern: _,
+            pattern,
             to,
             streaming,
             unbuffered,
@@ -640,6 +640,8 @@ impl Nested for Route {
         leaves.at(origin);
         leaves.key(&self.paths());
         leaves.value("", to);
+        // The key has its brackets escaped.
+        leaves.optional("regex", &pattern.as_ref().map(|pattern| &pattern.text));
         leaves.flag("streaming", *streaming);
         leaves.flag("unbuffered", *unbuffered);
         leaves.flag("sticky", *sticky);

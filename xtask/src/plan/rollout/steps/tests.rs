@@ -185,7 +185,7 @@ fn a_member_that_has_lost_its_disk_joins_again_through_another() {
         "exec -T etcd-2 etcdctl",
         "member remove",
         "member add etcd-1",
-        "etcd-3=https://10.0.1.13:2380",
+        "etcd-3=https://10.0.1.13:2382",
         "state=existing",
         "rm /opt/lurus/minimal.state/joining.etcd-1",
         "up -d --no-deps etcd-1",
