@@ -38,7 +38,7 @@ const SETTINGS_OF_PLACES: &[&str] = &["etcd-snapshot-schedule-cron", "etcd-snaps
 /// The modules of the compiler. Each may only use the ones above it, so there are no cycles. `migrations`, which reads old
 /// formats for all of them, is not restricted.
 const ROOMS: &[&str] = &[
-    "words",
+    "localization",
     "text_file",
     "markdown",
     "template",
@@ -52,8 +52,8 @@ const ROOMS: &[&str] = &[
     "product",
     "targets",
     "check",
-    "record",
-    "book",
+    "settings",
+    "runbook",
     "compile",
     "authoring",
     "prelude",
@@ -68,8 +68,8 @@ const LAYERS: &[&str] = &[
     "step",
     "backend",
     "observe",
-    "check",
-    "plan",
+    "safety",
+    "planner",
     "run",
     "secrets",
     "operations",
@@ -115,12 +115,12 @@ const INPUT_AND_OUTPUT: &[&str] = &[
 const SECRETS: [(&str, &str); 2] = [
     (
         "secrets",
-        "advice file scope form declared store lines copies filled distribute earlier logins value certificate provided backup tls migrations hosts \
-         guard fingerprint sealed scratch list keep fetch set rotation",
+        "advice file scope key_format declared store multiline copies rendered_files distribute previous_values logins value certificate provided backup tls migrations hosts \
+         guard fingerprint sealed scratch list reconcile fetch set rotation",
     ),
     (
         "secrets/sealed",
-        "readers age identity envelope item label winner folder history key index working merge save resolve recover leaver lint team",
+        "readers age identity envelope item label winner folder history key index working_copy merge save resolve recover offboarding lint team",
     ),
 ];
 
@@ -350,7 +350,7 @@ fn no_command_imports_another_and_no_layer_a_later_one() {
 fn planning_and_checking_get_only_values() {
     let mut found = Vec::new();
     for (module, code) in modules_of_commands() {
-        if let Some("step" | "plan" | "check") = module.split('/').next() {
+        if let Some("step" | "planner" | "safety") = module.split('/').next() {
             let is_named = |word: &&&str| {
                 code.match_indices(**word)
                     .any(|(at, _)| !code[..at].ends_with(char::is_alphanumeric))
@@ -384,27 +384,27 @@ fn only_the_checker_builds_groups_and_gates() {
             "Action::Healthy(component",
         ];
         let built = built.into_iter().filter(|call| code.contains(call));
-        let is_allowed = module.starts_with("check") || module == "step/action";
+        let is_allowed = module.starts_with("safety") || module == "step/action";
         found.extend(
             built
                 .filter(|_| !is_allowed)
                 .map(|call| format!("{module} has `{call}`")),
         );
     }
-    none("a safeguard outside `check`", &found);
+    none("a safeguard outside `safety`", &found);
 }
 
 #[test]
 fn no_planner_and_no_observer_refuses() {
     let mut found = Vec::new();
     for (module, code) in modules_of_commands() {
-        if let Some("plan" | "observe") = module.split('/').next() {
+        if let Some("planner" | "observe") = module.split('/').next() {
             let calls = ["refuse(", "Refusal::new(", ".decide("].into_iter();
             let calls = calls.filter(|call| code.contains(call));
             found.extend(calls.map(|call| format!("{module} has `{call}`")));
         }
     }
-    none("a refusal outside `check`", &found);
+    none("a refusal outside `safety`", &found);
 }
 
 /// Scripts that write a mark, or only delete it, may name it.

@@ -5,14 +5,14 @@
 //! it. It knows no product and no literal type: the field's type decides which values are valid.
 
 mod attribute;
+mod codegen;
 mod common;
-mod documented;
+mod docs;
+mod errors;
 mod field;
-mod mistake;
-mod read;
-mod write;
+mod parse;
 
-pub(crate) use documented::paragraphs;
+pub(crate) use docs::paragraphs;
 pub(crate) use field::readable;
 
 #[cfg(test)]

@@ -11,7 +11,7 @@ pub use std::string::{String, ToString};
 pub use std::vec;
 pub use std::vec::Vec;
 
-pub use crate::component::observe::{
+pub use crate::component::monitoring::{
     Alert, Asked, Catalogue, Dashboard, DrawnQuery, Metrics, Observed, Observer, Panel, PanelView,
     Proof, Recording, RuleGroup, Severity, Unit, WrittenGroup, WrittenRules, exporter_resources,
     exporters,
@@ -29,6 +29,7 @@ pub use crate::literal::{
     AbsPath, Cidr, DiskKind, DomainName, Duration, EnvName, HostName, Image, Input, Ip, Name, Port,
     SecretName, Size, Url,
 };
+pub use crate::localization::Words;
 pub use crate::model::{
     Acceptance, Accepted, ChangeCost, ChangeCosts, ComponentRef, Described, Encryption, Host,
     HostRef, ImagePin, ImageRef, Inventory, Meta, Network, NetworkRef, OptionCost, Refused,
@@ -47,7 +48,6 @@ pub use crate::plan::{
 };
 pub use crate::report::{Code, Diagnostic, Origin, Report};
 pub use crate::template;
-pub use crate::words::Words;
 pub use crate::yaml::{Node, map, seq};
 pub use lurus_macros::{
     cidr, domain, duration, env_name, host_name, image, ip, name, path, port, secret, size,

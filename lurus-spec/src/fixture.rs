@@ -13,7 +13,7 @@ use crate::model::{
     TargetFeature,
 };
 use crate::plan::{Ask, Plan, Probe, Resources, Workload};
-use crate::record::Record;
+use crate::settings::Record;
 use crate::targets::{TARGETS, Target};
 
 /// The three hosts.

@@ -40,11 +40,11 @@
 extern crate self as lurus_spec;
 
 pub mod authoring;
-pub mod book;
 pub mod check;
 pub mod component;
 pub mod file_tree;
 pub mod guarantees;
+pub mod localization;
 pub mod markdown;
 pub mod migrations;
 pub mod model;
@@ -52,13 +52,13 @@ pub mod plan;
 pub mod prelude;
 pub mod product;
 pub mod promql;
-pub mod record;
 pub mod report;
+pub mod runbook;
+pub mod settings;
 pub mod targets;
 pub mod template;
 pub mod text_file;
 pub mod versions;
-pub mod words;
 
 pub use lurus_literal as literal;
 pub use lurus_macros::{

@@ -6,12 +6,13 @@ pub use std::vec;
 pub use std::vec::Vec;
 
 pub use crate::args;
-pub use crate::component::observe::Severity;
+pub use crate::component::monitoring::Severity;
 pub use crate::component::{Cluster, Own, Value};
 pub use crate::literal::{
     AbsPath, Cidr, Domain, DomainName, Duration, EnvName, HostName, Image, Ip, Name, Port,
     SecretName, Size, Url,
 };
+pub use crate::localization::Language;
 pub use crate::model::{
     Accept as _, Certificate, ComponentRef, Encryption, HostList as _, HostRef, ImageRef,
     Inventory, Key, Loss, NetworkRef, Recovery, TargetFeature,
@@ -35,7 +36,6 @@ pub use crate::product::prometheus::Prometheus;
 pub use crate::product::redis::{AppendSync, Eviction, Redis, RedisCluster};
 pub use crate::product::service::{Check, ProbeTool, RedisClient, Service};
 pub use crate::product::vip::Vip;
-pub use crate::words::Language;
 pub use lurus_macros::{
     cidr, domain, duration, env_name, host_name, image, ip, name, path, port, secret, size,
 };

@@ -8,15 +8,15 @@
 
 mod call;
 mod expression;
+mod keywords;
+mod lexer;
 mod pattern;
-mod scan;
 mod select;
-mod words;
 
 use crate::literal::Duration;
-pub use scan::duration;
-pub(crate) use scan::unquote;
-pub use words::RELEASE;
+pub use keywords::RELEASE;
+pub use lexer::duration;
+pub(crate) use lexer::unquote;
 
 /// The series that an expression selects, and the type of its value.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -137,7 +137,7 @@ pub fn read(expression: &str) -> Result<Query, Mistake> {
 
 /// A call of each function with all its arguments, and then one of each experiment, for whoever compares the tables with a server.
 pub fn calls() -> impl Iterator<Item = String> {
-    let functions = words::FUNCTIONS.iter().map(|function| {
+    let functions = keywords::FUNCTIONS.iter().map(|function| {
         let takes = function.takes.iter().map(|kind| match kind {
             Kind::Number => "1",
             Kind::Text => "\"a\"",
@@ -150,7 +150,11 @@ pub fn calls() -> impl Iterator<Item = String> {
             takes.collect::<Vec<_>>().join(", ")
         )
     });
-    functions.chain(words::EXPERIMENTS.iter().map(|name| format!("{name}(up)")))
+    functions.chain(
+        keywords::EXPERIMENTS
+            .iter()
+            .map(|name| format!("{name}(up)")),
+    )
 }
 
 struct Reader<'a> {

@@ -2,7 +2,7 @@
 
 mod case;
 mod describe;
-mod draw;
+mod generate;
 mod layout;
 mod reported;
 
@@ -19,14 +19,14 @@ fn accepted_claims_hold_and_refused_ones_do_not() {
     }
     let seeds = std::env::var("CLAIM_SEEDS").map_or(300, |seeds| seeds.parse().expect("a number"));
     let known = causes().map(|(_, line)| line.to_owned());
-    judged("judge.py", known.chain((1..=seeds).map(draw::layout)));
+    judged("judge.py", known.chain((1..=seeds).map(generate::layout)));
 }
 
 #[test]
 #[ignore = "needs Python with PyYAML; .ci/run has them"]
 fn the_reader_notices_spoiled_files() {
     let known = causes().map(|(_, line)| line.to_owned());
-    judged("spoil.py", known.chain((1..=100).map(draw::layout)));
+    judged("spoil.py", known.chain((1..=100).map(generate::layout)));
 }
 
 #[test]

@@ -312,7 +312,7 @@ fn an_optional_cache_needs_a_timeout_and_the_author_is_told() {
     let cluster = cluster.survives_within(Loss::of(1).hosts().except(&cache), "30s");
     is_fine(&cluster);
     let compiled = compiled(&cluster);
-    let explained = lurus_spec::check::loss::time::explain_failover(&cluster);
+    let explained = lurus_spec::check::loss::failover_time::explain_failover(&cluster);
     for (text, expected) in [
         (
             read(&compiled, "shop/guarantees.txt"),

@@ -11,17 +11,17 @@ mod bucket;
 mod changes;
 mod claims;
 mod command;
+mod data_age;
 mod database;
 mod fault;
-mod fullness;
+mod fill;
 mod host;
-mod loss;
 mod metrics;
-mod prepared;
-mod queue;
 mod refusal;
+mod setup;
 mod shards;
 mod site;
+mod wal_queue;
 
 use std::path::PathBuf;
 use std::slice::from_ref;
@@ -30,31 +30,31 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use anyhow::{Context as _, Result, ensure};
 use camino::Utf8Path;
 use lurus_commands::tool::Files;
-use lurus_e2e::book::RunbookStep;
 use lurus_e2e::compose::{Engine, Inside as _, LeftOut, Project, Volumes};
 use lurus_e2e::contract::{self, Clients};
-use lurus_e2e::drill::Bounds;
 use lurus_e2e::env_file::EnvFile;
 use lurus_e2e::files::read;
 use lurus_e2e::interrupt::interruptible;
 use lurus_e2e::lane::{self, Lane};
+use lurus_e2e::local_test::Bounds;
 use lurus_e2e::lock::Lock;
 use lurus_e2e::log_store::LogStore;
-use lurus_e2e::patience::{self, INTERVAL};
-use lurus_e2e::score::Score;
+use lurus_e2e::results::Score;
+use lurus_e2e::runbook::RunbookStep;
 use lurus_e2e::service::{self, Hazard, Service};
 use lurus_e2e::shell::{LINE, LocalShell, filled};
 use lurus_e2e::table::table;
 use lurus_e2e::tls::Trust;
+use lurus_e2e::wait::{self, INTERVAL};
 use lurus_spec::plan::Platform as _;
 use lurus_spec::targets::local::Local;
 
 use self::archive::Database;
 use self::claims::{Claims, Store};
 use self::command::RestoreCommand;
-use self::loss::{Marks, Span};
+use self::data_age::{Marks, Span};
 use self::metrics::Metrics;
-use self::prepared::prepare;
+use self::setup::prepare;
 
 #[derive(clap::Args)]
 pub(crate) struct Options {
@@ -315,7 +315,7 @@ impl Trial {
     /// Types a command until it succeeds.
     async fn types_until(&self, line: &str) -> Result<String> {
         let mut printed = String::new();
-        patience::until(line, READY, INTERVAL * 2, async || {
+        wait::until(line, READY, INTERVAL * 2, async || {
             printed = self.shell.types(line).await?;
             Ok(())
         })
@@ -339,7 +339,7 @@ impl Trial {
         let segment = database.switch(&self.project, primary).await?;
         let sent = async || database.has_sent(&self.project, primary, &segment).await;
         let what = "the archive has everything";
-        let sent = patience::until(what, self.bounds.rejoin, INTERVAL, sent);
+        let sent = wait::until(what, self.bounds.rejoin, INTERVAL, sent);
         self.marks.during(&self.lanes, sent).await
     }
 
@@ -383,7 +383,7 @@ impl Trial {
             let what = format!("{}: every member has joined", service.component());
             let left = bound.saturating_sub(start.elapsed());
             let whole = async || service.whole(&self.project).await;
-            let whole = patience::until(&what, left, INTERVAL, whole);
+            let whole = wait::until(&what, left, INTERVAL, whole);
             self.marks.during(&self.lanes, whole).await?;
         }
         Ok(())

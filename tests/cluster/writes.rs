@@ -13,8 +13,8 @@ use std::fs;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, ensure};
-use lurus_e2e::patience;
 use lurus_e2e::service::{Hazard, Offer};
+use lurus_e2e::wait;
 use tokio::time::{sleep, timeout};
 
 use self::journal::{Entry, Journal};
@@ -205,7 +205,7 @@ async fn found(
 ) -> Result<Vec<u64>> {
     let (mut found, mut turn) = (Vec::new(), 0);
     let what = format!("reading back {}", store.name());
-    patience::until(&what, READ_TIMEOUT, RETRY, async || {
+    wait::until(&what, READ_TIMEOUT, RETRY, async || {
         turn += 1;
         let mut outcome = Err(anyhow::anyhow!("the .env cannot be read"));
         for login in stores.logins(None) {

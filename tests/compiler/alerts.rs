@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use lurus_spec::Compiled;
 use lurus_spec::check::check;
-use lurus_spec::component::observe::Alert;
+use lurus_spec::component::monitoring::Alert;
 use lurus_spec::literal::Image;
 use lurus_spec::migrations::alerts::renamed;
 use lurus_spec::model::RuleFile;

@@ -2,7 +2,7 @@
 
 use lurus_spec::authoring::Described as _;
 use lurus_spec::prelude::*;
-use lurus_spec::record::Record;
+use lurus_spec::settings::Record;
 
 use super::scale::edited;
 use crate::compiled::{SHOP, compiled};

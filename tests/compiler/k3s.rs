@@ -4,7 +4,6 @@
 mod edge;
 mod election;
 mod folder;
-mod judges;
 mod member;
 mod monitoring;
 mod objects;
@@ -14,6 +13,7 @@ mod routes;
 mod services;
 mod storage;
 mod template;
+mod validators;
 
 use lurus_spec::prelude::*;
 use sample::inventory::minimal;

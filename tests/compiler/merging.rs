@@ -6,7 +6,7 @@ use lurus_commands::sync::{Mode, Outcome, Scope, sync};
 use lurus_spec::file_tree::FileTree;
 use lurus_spec::model::{Described as _, ImagePin};
 use lurus_spec::prelude::*;
-use lurus_spec::record::Record;
+use lurus_spec::settings::Record;
 
 use crate::compiled::{compiled, read};
 

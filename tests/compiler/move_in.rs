@@ -79,7 +79,7 @@ fn an_upgrade_asks_before_it_verifies_the_source_of_a_move() {
         let compiled = with(SqlDatabase::new("shop").source(url.to_owned()));
         let released =
             read(&compiled, "test/settings.txt").replace(env!("CARGO_PKG_VERSION"), "0.7.0");
-        let changes = lurus_spec::record::Record::parse(&released).changes(&compiled.record);
+        let changes = lurus_spec::settings::Record::parse(&released).changes(&compiled.record);
         let defaults = changes
             .iter()
             .filter_map(|change| change.changed_default.as_ref());

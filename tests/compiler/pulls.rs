@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lurus_spec::component::pushed::pushed_pin;
+use lurus_spec::component::pushed_images::pushed_pin;
 use lurus_spec::model::requirements::with_patroni_requirements;
 use lurus_spec::model::{Described as _, ImagePin, Mirrors, Setting};
 use lurus_spec::prelude::*;

@@ -1,6 +1,6 @@
 //! What a claim with exceptions means for each site, and what the runbook says about a service with a volume.
 
-use lurus_spec::check::loss::time::explain_failover;
+use lurus_spec::check::loss::failover_time::explain_failover;
 use lurus_spec::guarantees::Guarantees;
 use lurus_spec::ip;
 use lurus_spec::model::Described as _;

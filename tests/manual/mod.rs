@@ -1,8 +1,8 @@
 //! What people read: the README, the reference, the runbooks and their wording.
 
-mod book;
 mod readme;
 mod reference;
 mod repository;
+mod runbook;
 mod template;
 mod wording;

@@ -1,8 +1,8 @@
 //! `generated/` of each release, with its `.manifest`, `settings.txt` and `guarantees.txt`.
 
 use lurus_spec::guarantees::Guarantees;
-use lurus_spec::record::Record;
-use lurus_spec::record::complete::{LURUS_VERSION, leaf_changes};
+use lurus_spec::settings::Record;
+use lurus_spec::settings::full_diff::{LURUS_VERSION, leaf_changes};
 use serde_json::Value;
 
 use crate::descriptions::{ALL, Release, V0_1, V0_2, V0_3, V0_4, V0_5, V0_6, V0_7};

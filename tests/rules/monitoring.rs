@@ -3,7 +3,7 @@
 use super::collected::prometheus;
 use super::site::{NODES, empty};
 use super::sketch::Sketch;
-use lurus_spec::component::observe::Alert;
+use lurus_spec::component::monitoring::Alert;
 use lurus_spec::duration;
 use lurus_spec::model::RuleFile;
 use lurus_spec::prelude::*;

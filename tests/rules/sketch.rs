@@ -1,6 +1,6 @@
 //! A component that declares what a test says, so that a cluster can have one mistake and nothing else.
 
-use lurus_spec::component::observe::{Metrics, RuleGroup};
+use lurus_spec::component::monitoring::{Metrics, RuleGroup};
 use lurus_spec::component::{
     Component, Declaration, Endpoint, EndpointRef, Front, Group, GroupMember, GroupPort, Lowering,
     Need, Promise, Quorum, Reach, SecretDeclaration, Site, Value,

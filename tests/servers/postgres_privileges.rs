@@ -1,6 +1,6 @@
 //! What roles may do on a real server after one description has replaced another, by the generated scripts.
 
-mod drawn;
+mod random;
 
 use std::fs;
 

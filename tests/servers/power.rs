@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use lurus_spec::Compiled;
 use lurus_spec::plan::Act;
 use lurus_spec::prelude::*;
-use lurus_spec::record::{Record, Subject};
+use lurus_spec::settings::{Record, Subject};
 use serde_json::{Value, json};
 
 use super::nats::{deployment, run_in, seeded, some_of};

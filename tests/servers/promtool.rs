@@ -3,7 +3,7 @@
 use std::fs;
 use std::process::Command;
 
-use lurus_spec::component::observe::WrittenRules;
+use lurus_spec::component::monitoring::WrittenRules;
 use lurus_spec::literal::Image;
 use lurus_spec::model::RuleFile;
 use lurus_spec::promql;

@@ -4,12 +4,12 @@
 
 use lurus_spec::authoring::*;
 use lurus_spec::file_tree::TreePath;
+use lurus_spec::localization::Language;
 use lurus_spec::model::{ImagePin, Loss, Network, TargetFeature};
 use lurus_spec::product::grafana::Grafana;
 use lurus_spec::product::nats::Nats;
 use lurus_spec::product::prometheus::Prometheus;
 use lurus_spec::targets::TARGETS;
-use lurus_spec::words::Language;
 use lurus_spec::{Compiled, compile};
 use serde_json::Value as Json;
 

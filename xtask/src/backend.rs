@@ -12,5 +12,5 @@ pub(crate) mod members;
 pub(crate) mod procedure;
 pub(crate) mod registry;
 pub(crate) mod runtime;
-pub(crate) mod served;
+pub(crate) mod served_certificates;
 pub(crate) mod shell;

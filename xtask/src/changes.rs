@@ -2,16 +2,17 @@
 
 mod cause;
 pub(crate) mod danger;
-pub(crate) mod distinct;
+pub(crate) mod dedup;
 pub(crate) mod effect;
 #[cfg(test)]
 mod every_option;
 mod excerpt;
-pub(crate) mod key;
-mod lost;
+mod impact;
+pub(crate) mod key_costs;
 mod moved;
 mod new_secrets;
 mod objects;
+mod orphaned_data;
 pub(crate) mod phases;
 pub(crate) mod proxies;
 pub(crate) mod relocated;
@@ -19,7 +20,6 @@ pub(crate) mod renamed;
 pub(crate) mod report;
 mod resized;
 pub(crate) mod sealed;
-mod story;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -30,12 +30,12 @@ use lurus_spec::targets::TARGETS;
 use lurus_spec::targets::compose::is_compose_file;
 
 use self::effect::{Line, ProjectFiles, Severity, effects};
-use self::lost::lost;
+pub(crate) use self::impact::{Disturbance, Stale, fits, forced_restarts, order};
 use self::moved::moved;
 pub(crate) use self::objects::Objects;
+use self::orphaned_data::lost;
 use self::report::Report;
 use self::resized::{Earlier, earlier};
-pub(crate) use self::story::{Disturbance, Stale, fits, forced_restarts, order};
 use crate::repo::description::Description;
 use crate::repo::sync::{Comparison, FileDiff};
 use crate::system::remote::few;
@@ -131,7 +131,7 @@ pub(crate) fn by_program(
         let Some(impact) = diff.impact.as_ref().filter(|_| is_changed) else {
             continue;
         };
-        for cost in key::costs(diff, impact).into_keys() {
+        for cost in key_costs::costs(diff, impact).into_keys() {
             if let Cost::Steps(own) = cost {
                 for member in &impact.workloads {
                     steps.entry(member.clone()).or_default().insert(own.clone());

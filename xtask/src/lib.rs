@@ -5,17 +5,17 @@
 
 mod backend;
 mod changes;
-mod check;
 mod commands;
 #[cfg(test)]
 mod fixture;
 mod migrations;
 mod observe;
 mod operations;
-mod plan;
+mod planner;
 mod program;
 mod repo;
 mod run;
+mod safety;
 mod secrets;
 mod step;
 mod system;
@@ -32,7 +32,7 @@ use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 use lurus_spec::component::Cluster;
 
 use crate::commands::{diff, e2e, explain, r#gen, graph, local, options, pins, status, verify};
-pub use crate::program::again::start_over;
+pub use crate::program::reexec::start_over;
 pub use crate::program::tool;
 use crate::program::tool::Tool;
 use crate::program::{completions, guesses, help};

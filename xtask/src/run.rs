@@ -1,4 +1,4 @@
-//! Confirms, locks, journals and runs. The [`Runner`] takes only plans that have passed the [checker](crate::check).
+//! Confirms, locks, journals and runs. The [`Runner`] takes only plans that have passed the [checker](crate::safety).
 
 mod anyway;
 mod consent;

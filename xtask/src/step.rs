@@ -150,7 +150,7 @@ impl Step {
         self.lines.is_empty() && !self.is_blank_check()
     }
 
-    /// Whether it is a check that has no lines yet. Only the [checker](crate::check) adds those.
+    /// Whether it is a check that has no lines yet. Only the [checker](crate::safety) adds those.
     pub(crate) fn is_blank_check(&self) -> bool {
         self.lines.is_empty() && matches!(self.action, Action::Healthy(_) | Action::AllHealthy)
     }

@@ -10,7 +10,7 @@ use syn::meta::ParseNestedMeta;
 use syn::spanned::Spanned;
 use syn::{Attribute, DeriveInput, Expr, ExprLit, Ident, Lit, LitStr, Path, Token};
 
-use crate::component::mistake::{Mistakes, choose};
+use crate::component::errors::{Mistakes, choose};
 use crate::component::{Arity, SetterArgument, Unset};
 
 /// The content of `#[option(…)]`, before it is compared with the field's type.

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use proc_macro2::{Ident, Literal, Span, TokenStream};
 use quote::quote;
 
-use crate::read::Located;
+use crate::parse::Located;
 use crate::site::{Host, Images, MirrorOf, Network, Pin, Site};
 
 /// Generates the code: `images` first, then the sites by name, then the rule files by path.

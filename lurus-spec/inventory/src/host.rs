@@ -10,9 +10,9 @@ use lurus_report::{Diagnostic, nearest};
 use toml::de::DeValue;
 
 use crate::instance;
-use crate::read::{Entry, Located, shown};
-use crate::reading::{Hint, Key, Reading, optional, required, required_without};
+use crate::parse::{Entry, Located, shown};
 use crate::site::Host;
+use crate::table_reader::{Hint, Key, Reading, optional, required, required_without};
 
 const ADDRESSES: Key = required("addresses", "addresses = { data = \"10.0.1.11\" }");
 const INSTANCE: Key = optional("instance", "instance = \"ecs.r7.xlarge\"");

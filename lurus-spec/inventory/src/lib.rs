@@ -109,15 +109,15 @@ mod emit;
 mod host;
 mod instance;
 mod mirror;
-mod read;
-mod reading;
+mod parse;
 mod site;
+mod table_reader;
 
 use std::collections::BTreeMap;
 
 use lurus_report::{Diagnostic, Report, Style};
 
-use read::Source;
+use parse::Source;
 
 /// The largest data file that is read, in bytes. It has room for thousands of hosts; larger files are not data files.
 pub const MAX_BYTES: usize = 1 << 20;

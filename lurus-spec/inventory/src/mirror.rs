@@ -6,9 +6,9 @@
 use lurus_literal::{Mirror, Registry};
 use toml::de::DeValue;
 
-use crate::read::{Entry, shown};
-use crate::reading::{Key, Reading, optional};
+use crate::parse::{Entry, shown};
 use crate::site::MirrorOf;
+use crate::table_reader::{Key, Reading, optional};
 
 const MIRROR: Key = optional("mirror", "mirror = \"registry.example.com/mirror\"");
 const MIRRORS: Key = optional("mirrors", "[registry.mirrors]");

@@ -6,8 +6,8 @@
 use lurus_literal::{Cidr, Image, Ip, Name};
 use lurus_report::Diagnostic;
 
-use crate::read::{Entry, Located, Source, shown};
-use crate::reading::{Hint, Key, Reading, optional, required};
+use crate::parse::{Entry, Located, Source, shown};
+use crate::table_reader::{Hint, Key, Reading, optional, required};
 
 /// The data in `images.toml`.
 pub(crate) struct Images {

@@ -6,9 +6,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::check::{SHOWN, smaller, sum};
 use crate::component::{Check, Group, Rule, Site, View, at_each, declaration_of, ticked};
 use crate::literal::{DiskKind, HostName, Name, Size};
+use crate::localization::listed;
 use crate::model::{Host, HostRef};
 use crate::report::{Diagnostic, Origin, Report};
-use crate::words::listed;
 
 pub(super) const MEMORY: Rule = Rule {
     code: "L0501",

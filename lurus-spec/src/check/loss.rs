@@ -7,12 +7,12 @@
 
 mod clients;
 mod counterexample;
+pub mod failover_time;
 mod outages;
 mod sites;
 mod table;
-pub mod time;
+mod timed_claims;
 mod topology;
-mod waiting;
 
 use std::collections::BTreeSet;
 
@@ -27,11 +27,11 @@ pub(crate) use clients::{client_conditions, reached_by_lists};
 pub use outages::outages;
 pub(crate) use sites::{SiteClaim, site_claims};
 pub use table::{ServesWith, StoppedBy, SurvivalRow, survival_table};
+pub(crate) use timed_claims::{TimedClaim, timed_claims};
 pub(crate) use topology::all_needs;
-pub(crate) use waiting::{TimedClaim, timed_claims};
 
 /// The rules about claims, by code.
-pub const RULES: &[Rule] = &[SURVIVES, ZONES_KNOWN, POSSIBLE, time::IN_TIME];
+pub const RULES: &[Rule] = &[SURVIVES, ZONES_KNOWN, POSSIBLE, failover_time::IN_TIME];
 
 const SURVIVES: Rule = Rule {
     code: "L0204",

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use crate::component::{Check, Rule, View, did_you_mean};
+use crate::localization::listed;
 use crate::report::Report;
-use crate::words::listed;
 
 pub(super) const MIRRORS: Rule = Rule {
     code: "L0415",

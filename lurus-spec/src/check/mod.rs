@@ -66,24 +66,24 @@
 pub mod accepted;
 mod address_lists;
 pub(crate) mod capacity;
+mod colocated_clusters;
 mod encryption;
+mod exposed_networks;
 mod mirror;
 mod monitoring;
 mod names;
-mod neighbours;
 mod network;
 mod placement;
 mod platform;
 mod port;
-mod private;
 mod reference;
 mod requirements;
+mod rule_files;
 mod target;
-mod written;
 
 pub mod loss;
 
-pub(crate) mod plain;
+pub(crate) mod plaintext;
 
 pub mod version;
 
@@ -105,7 +105,7 @@ use crate::targets::{TARGETS, Target};
 #[doc(no_inline)]
 pub use crate::component::{Check, Checked, Rule, View};
 
-pub use neighbours::check_beside;
+pub use colocated_clusters::check_beside;
 
 pub(crate) use accepted::{accept, concerned};
 pub(crate) use monitoring::left_out;
@@ -126,7 +126,7 @@ pub const RULES: &[Rule] = &[
     target::TARGETS_EXIST,
     accepted::KNOWN,
     accepted::IDLE,
-    neighbours::APART,
+    colocated_clusters::APART,
     placement::QUORUM_SIZE,
     placement::QUORUM_SPREAD,
     placement::PLACED,
@@ -150,13 +150,13 @@ pub const RULES: &[Rule] = &[
     capacity::MEMORY,
     capacity::SLOW_DISK,
     capacity::SHARED_DISK,
-    private::IN_CLEAR,
-    private::PUBLIC,
+    exposed_networks::IN_CLEAR,
+    exposed_networks::PUBLIC,
     encryption::REFUSED,
     encryption::SERVES,
     encryption::WITHOUT,
     encryption::OPEN,
-    private::TRUSTED,
+    exposed_networks::TRUSTED,
     platform::ANSWERED,
     platform::KEPT,
     platform::LED,
@@ -166,8 +166,8 @@ pub const RULES: &[Rule] = &[
     monitoring::LABELS,
     monitoring::DOWN,
     monitoring::ONCE,
-    written::FORM,
-    written::TOLD,
+    rule_files::FORM,
+    rule_files::TOLD,
 ];
 
 /// Every rule of the compiler, by code.

@@ -7,9 +7,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
+use crate::check::rule_files;
 use crate::check::version::release;
-use crate::check::written;
-use crate::component::observe::{Family, Known, WrittenKind, WrittenText, jobs_of, silent};
+use crate::component::monitoring::{Family, Known, WrittenKind, WrittenText, jobs_of, silent};
 use crate::component::{
     Check, Component, Declaration, Declarations, Rule, Site, View, did_you_mean, name_of,
 };
@@ -258,7 +258,7 @@ fn readable(view: &View<'_>, report: &mut Report) {
 }
 
 fn exported(view: &View<'_>, report: &mut Report) {
-    written::renamed_alerts(view, &EXPORTED, report);
+    rule_files::renamed_alerts(view, &EXPORTED, report);
     // What a target lacks may exist on another one: then the rule is left out there. What exists nowhere is reported once, for
     // the whole cluster.
     if !view.site.monitored || view.site.platform.is_some() {
@@ -485,7 +485,7 @@ fn once(view: &View<'_>, report: &mut Report) {
                 .help("name it after the component that declares it"),
         );
     }
-    written::once(view, &ONCE, report);
+    rule_files::once(view, &ONCE, report);
 }
 
 /// Everything that may be declared only once, with the component that declares it.

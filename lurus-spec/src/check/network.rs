@@ -6,11 +6,11 @@ use std::net::IpAddr;
 use crate::check::{SHOWN, endpoint_in, range_with, shared};
 use crate::component::{Check, Declaration, Reach, Rule, View, at_each, name_of, ticked};
 use crate::literal::{Cidr, Ip, Name};
+use crate::localization::listed;
 use crate::model::public::is_public;
 use crate::model::{Address, Host, HostRef, Network, NetworkRef, Setting};
 use crate::plan::Outside;
 use crate::report::{Diagnostic, Origin, Report, nearest};
-use crate::words::listed;
 
 pub(super) const ADDRESSES: Rule = Rule {
     code: "L0103",

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::component::{Check, Group, GroupMember, Quorum, Rule, View, at_each, ticked};
 use crate::literal::Name;
+use crate::localization::listed;
 use crate::model::HostRef;
 use crate::report::{Diagnostic, Origin, Report};
-use crate::words::listed;
 
 pub(super) const QUORUM_SIZE: Rule = Rule {
     code: "L0201",

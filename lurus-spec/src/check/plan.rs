@@ -4,11 +4,11 @@
 //! each target reports the settings that it cannot express.
 
 mod container;
+mod declarations;
 pub(crate) mod disk;
-mod files;
-mod kept;
 mod kernel;
-mod place;
+mod members;
+mod open_files;
 mod public;
 mod reference;
 mod schedule;
@@ -29,17 +29,17 @@ pub const RULES: &[Rule] = &[
     public::SERVED,
     reference::SECRETS,
     disk::DISK,
-    files::FILES,
+    open_files::FILES,
     storage::STOP,
     storage::PUSHED,
     variant::VARIANT,
     unsupported::UNMET,
     unsupported::OMITTED,
-    place::PLACES,
+    members::PLACES,
     reference::SYMBOLS,
     reference::ORDER,
-    place::FLOWS,
-    kept::KEPT,
+    members::FLOWS,
+    declarations::KEPT,
     storage::MOUNTS,
     storage::BUILDS,
     text::CARRIED,

@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::check::shared;
 use crate::component::{Check, Rule, View, at_each};
 use crate::literal::{Name, OpenPort, Port};
+use crate::localization::listed;
 use crate::model::{Host, HostRef};
 use crate::plan::PortName;
 use crate::report::{Origin, Report};
-use crate::words::listed;
 
 pub(super) const ONE_LISTENER: Rule = Rule {
     code: "L0301",

@@ -4,10 +4,10 @@
 //! claim that is not complete or does not hold, and the table of what can be restored. The figures are computed: only restore tests show
 //! that a backup can be read. This module must not know any product.
 
-mod apart;
-mod backed_up;
 mod claims;
-mod promises;
+mod coverage;
+mod isolation;
+mod objectives;
 mod table;
 
 use crate::component::{Cluster, Component, Declarations, Promise, Rule, Site, View, name_of};
@@ -22,10 +22,10 @@ pub const RULES: &[Rule] = &[
     claims::COVERED,
     claims::CLAIMS,
     claims::FIGURES,
-    promises::LOSING,
-    promises::WITHIN,
-    apart::APART,
-    backed_up::BACKED_UP,
+    objectives::LOSING,
+    objectives::WITHIN,
+    isolation::APART,
+    coverage::BACKED_UP,
 ];
 
 /// The data of one component that another one copies.
@@ -79,7 +79,7 @@ pub(crate) fn is_lost_with(
 ) -> bool {
     let hosts = keeper.meta().hosts();
     let declaration = declarations.get(store);
-    declaration.is_some_and(|own| !apart::lost_with(site, store, own, hosts).is_empty())
+    declaration.is_some_and(|own| !isolation::lost_with(site, store, own, hosts).is_empty())
 }
 
 /// Everything that is copied in the cluster that a rule checks.

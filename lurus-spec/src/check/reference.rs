@@ -1,11 +1,11 @@
 //! Checks of the things that components refer to: endpoints of others, images, secrets, and their own parts.
 
-mod beside;
+mod address_list;
+mod complete_address;
 mod cycle;
 mod image;
-mod own;
-mod single;
-mod whole;
+mod self_reference;
+mod single_host;
 
 use std::collections::BTreeSet;
 
@@ -17,12 +17,12 @@ use crate::literal::SecretName;
 use crate::plan::PlatformService;
 use crate::report::{Origin, Report, nearest};
 
-pub(super) use beside::BESIDE;
+pub(super) use address_list::BESIDE;
+pub(super) use complete_address::WHOLE;
 pub(super) use cycle::NO_CYCLE;
 pub(super) use image::IMAGES;
-pub(super) use own::DECLARED;
-pub(super) use single::SINGLE;
-pub(super) use whole::WHOLE;
+pub(super) use self_reference::DECLARED;
+pub(super) use single_host::SINGLE;
 
 pub(super) const NEEDS: Rule = Rule {
     code: "L0401",

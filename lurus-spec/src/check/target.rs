@@ -5,11 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::check::target_named;
 use crate::component::{Check, Rule, View, name_of};
 use crate::literal::Name;
+use crate::localization::listed;
 use crate::model::Omitted;
 use crate::plan::PlatformService;
 use crate::report::{Origin, Report};
 use crate::targets::TARGETS;
-use crate::words::listed;
 
 pub(super) const TARGETS_EXIST: Rule = Rule {
     code: "L0111",

@@ -12,7 +12,6 @@ use std::panic::resume_unwind;
 use std::sync::OnceLock;
 use std::thread;
 
-use crate::book::Book;
 use crate::check::{self, accept, check_view, left_out};
 use crate::component::{Check, Checked, Cluster, Rule, View};
 use crate::file_tree::{FileTree, TreePath};
@@ -21,8 +20,9 @@ use crate::literal::Name;
 use crate::model::Acceptance;
 use crate::plan::Plan;
 use crate::product;
-use crate::record::Record;
 use crate::report::Report;
+use crate::runbook::Book;
+use crate::settings::Record;
 use crate::targets::{TARGETS, Target};
 
 pub use plan::lower;

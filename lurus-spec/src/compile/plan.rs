@@ -6,9 +6,10 @@ use std::sync::Arc;
 use crate::check::loss::all_needs;
 use crate::compile::data_settings::data_settings;
 use crate::compile::unsupported;
-use crate::component::pushed::{is_pushed_pin, use_pushed_images};
+use crate::component::pushed_images::{is_pushed_pin, use_pushed_images};
 use crate::component::{Checked, Declarations, Group, Lowering, Speaks, Survival, declaration_of};
 use crate::literal::{Name, SecretName};
+use crate::localization::Words;
 use crate::model::{RegistryLogin, Setting};
 use crate::plan::condition::Condition;
 use crate::plan::data_secrets::DataSecrets;
@@ -17,7 +18,6 @@ use crate::plan::{
     HostService, Plan, Platform, PlatformService, Rotation, Scrape, Secret, StartStep, Workload,
     missing, sorted,
 };
-use crate::words::Words;
 
 /// Lowers a checked cluster for one target. Cannot fail: what cannot be lowered was refused by the checks.
 pub fn lower(checked: &Checked<'_>, target: &dyn Platform) -> Plan {

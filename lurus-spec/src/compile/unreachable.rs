@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::component::{Checked, Declaration};
 use crate::literal::Name;
-use crate::plan::reach::Unreachable;
+use crate::plan::client_access::Unreachable;
 
 pub(super) fn unreachable(checked: &Checked<'_>) -> Vec<Unreachable> {
     let components = checked.cluster.components.iter();

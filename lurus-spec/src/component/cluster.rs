@@ -6,6 +6,7 @@ use std::str::FromStr;
 use crate::component::{Check, Component, Rule, Speaks, Value, name_of};
 use crate::guarantees::Violations;
 use crate::literal::{Cidr, Duration, Input, Name, Registry, SecretName, Size};
+use crate::localization::{Language, Words};
 use crate::model::{
     Accepted, ComponentRef, Described, Encryption, HostRef, Identity, ImageRef, Inventory, Key,
     Loss, LossReason, Meta, NetworkRef, Omitted, Prefix, Recovery, Refused, RegistryLogin,
@@ -13,7 +14,6 @@ use crate::model::{
 };
 use crate::plan::{Platform, PlatformService};
 use crate::report::Origin;
-use crate::words::{Language, Words};
 
 /// A described cluster: an inventory, the components on it, and the failures that it must survive.
 #[derive(Debug)]

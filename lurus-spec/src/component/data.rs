@@ -5,9 +5,9 @@
 
 use crate::component::Value;
 use crate::literal::{AbsPath, EnvName, Name, Size};
+use crate::localization::Words;
 use crate::model::HostRef;
 use crate::plan::PortName;
-use crate::words::Words;
 
 /// What happens to a component's data when its volumes are lost.
 #[derive(Clone, Debug)]

@@ -6,17 +6,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::component::observe::{
+use crate::component::monitoring::{
     Dashboard, DrawnQuery, Metrics, Observer, RuleGroup, WrittenRule, WrittenRules,
 };
 use crate::component::{
     Account, Call, Cluster, Component, Data, Edge, EdgeOptions, Endpoint, EndpointRef, name_of,
 };
 use crate::literal::{DomainName, Name, Port, SecretName, Size};
+use crate::localization::Words;
 use crate::model::{Encryption, Host, HostRef, Identity, Inventory, Meta, NetworkRef, Prefix};
 use crate::plan::{Floating, Ingress, Platform, PlatformService, PortName, Probe};
 use crate::report::Origin;
-use crate::words::Words;
 
 /// The parts of the cluster that a component can see while it declares itself.
 #[derive(Clone, Copy, Debug)]

@@ -13,18 +13,18 @@ mod tls;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::component::observe::{Metrics, WrittenRule, silent};
+use crate::component::monitoring::{Metrics, WrittenRule, silent};
 use crate::component::{
     Account, Declaration, Declarations, Group, Http, Need, Site, entrances, name_of,
 };
 use crate::literal::{AbsPath, DomainName, Image, Name, Port};
+use crate::localization::Words;
 use crate::model::Meta;
 use crate::plan::data_secrets::DataSecrets;
 use crate::plan::{
     ClientAccess, Elections, Flow, Member, MemberPort, Platform, PortName, Resources, Symbol,
     Workload, told_by_tasks,
 };
-use crate::words::Words;
 use crate::yaml::{Node, map, seq};
 
 pub(crate) use address::{Entry, resolve};

@@ -19,32 +19,32 @@ mod declare;
 pub(crate) mod discarded;
 mod edge;
 mod endpoint;
-mod entrance;
-mod held;
+mod entry_point;
+mod external;
+mod failover_time;
 mod http;
 mod leftover;
 mod lowering;
-mod outside;
 mod path_pattern;
-mod pause;
-mod promise;
-pub mod pushed;
+mod pinned_members;
+pub mod pushed_images;
+mod recovery_objectives;
 mod rule;
 mod value;
 mod view;
 
-pub mod observe;
+pub mod monitoring;
 
 use std::any::Any;
 use std::fmt;
 
 use crate::literal::Name;
+use crate::localization::Words;
 use crate::model::{ChangeCosts, Inventory, Refused, Settings, Upgrade};
 use crate::plan::{
     ClientAccess, Comparison, Details, Encrypted, HostService, PlatformService, Procedure,
     Rotation, Workload,
 };
-use crate::words::Words;
 
 pub use changed_default::ChangedDefault;
 pub use cluster::Cluster;
@@ -60,18 +60,18 @@ pub use edge::{Edge, EdgeOptions, ServedName};
 pub use endpoint::{
     Account, Endpoint, EndpointRef, HandedOn, Login, Reach, Right, Served, Transport,
 };
-pub(crate) use entrance::{Entrance, Way, entrances};
+pub(crate) use entry_point::{Entrance, Way, entrances};
+pub use external::{Call, Whereabouts};
+pub(crate) use failover_time::{Pause, Promotion, seconds};
 pub use http::Http;
 pub(crate) use http::{HttpRoute, HttpSite};
 pub(crate) use leftover::Detailed;
 pub use leftover::Leftover;
 pub(crate) use lowering::{Client, image_of, is_since};
 pub use lowering::{Lowering, Peer, Reached};
-pub use outside::{Call, Whereabouts};
 pub(crate) use path_pattern::PathPattern;
 pub use path_pattern::RoutePattern;
-pub(crate) use pause::{Pause, Promotion, seconds};
-pub use promise::Promise;
+pub use recovery_objectives::Promise;
 pub use rule::{Check, Rule};
 pub(crate) use rule::{at_each, did_you_mean, ticked};
 pub(crate) use value::{FreeText, TextPlace, optional};

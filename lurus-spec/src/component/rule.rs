@@ -3,10 +3,10 @@
 use std::fmt;
 
 use crate::component::{Cluster, View};
+use crate::localization::listed;
 use crate::model::Acceptance;
 use crate::plan::Plan;
 use crate::report::{Code, Diagnostic, Origin, Report, nearest};
-use crate::words::listed;
 
 /// One named check.
 #[derive(Clone, Copy)]

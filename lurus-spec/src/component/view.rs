@@ -193,7 +193,7 @@ pub(crate) fn name_of(component: &dyn Component) -> &Name {
 /// A component's declaration, including the endpoints that only its optional values lead to.
 pub(crate) fn declaration_of(component: &dyn Component, site: &Site<'_>) -> Declaration {
     let mut declaration = component.declare(site);
-    super::held::apply(&mut declaration, name_of(component), site.described);
+    super::pinned_members::apply(&mut declaration, name_of(component), site.described);
     declaration.speaks = site.described.speaks(component);
     let optional = optional(&component.values());
     declaration.optional.extend(optional.into_iter().cloned());

@@ -5,8 +5,8 @@
 use std::fmt;
 
 use crate::literal::{Name, TargetFeature};
+use crate::localization::Words;
 use crate::model::ComponentRef;
-use crate::words::Words;
 
 /// The effect of a missing feature, as part of a sentence.
 pub(crate) fn lacking(feature: TargetFeature) -> Words {

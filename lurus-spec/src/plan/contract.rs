@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::member_list::MemberList;
 use super::{MemberSteps, Order, Resizing, Text};
 use crate::literal::Name;
-use crate::words::Words;
+use crate::localization::Words;
 
 /// What a rollout on hosts needs to change the members of a group that has data. Set it in
 /// [`Workload::membership`](super::Workload::membership).

@@ -5,7 +5,7 @@
 
 use std::fmt;
 
-use crate::words::Words;
+use crate::localization::Words;
 
 /// The action that puts a change into effect, from the mildest to the most dangerous.
 ///

@@ -6,7 +6,7 @@ use std::fmt;
 use serde::Serialize;
 
 use super::automation::Automation;
-use super::reach::WayIn;
+use super::client_access::WayIn;
 use super::temporary_login::TemporaryLogin;
 use super::{ClientProbe, Resources, Workload, checked};
 use crate::guarantees::{Fact, Kind, Writer};

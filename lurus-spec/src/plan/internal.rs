@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::past_server::PastServer;
+use super::recovery_server::PastServer;
 use super::removal_guard::RemovalGuard;
 use super::{ConfigFile, KernelSetting, PortName, Text};
 use crate::literal::Name;

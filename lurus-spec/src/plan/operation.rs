@@ -5,8 +5,8 @@
 //! into a command.
 
 use crate::literal::Name;
+use crate::localization::Words;
 use crate::plan::{Gate, PortName, Text};
-use crate::words::Words;
 
 /// The identifier of the procedure about a lost volume.
 const VOLUME_LOST: &str = "volume-lost";
@@ -16,7 +16,7 @@ const VOLUME_LOST: &str = "volume-lost";
 /// ```
 /// use lurus_spec::name;
 /// use lurus_spec::plan::{Instruction, Procedure, ProcedureKind};
-/// use lurus_spec::words::Words;
+/// use lurus_spec::localization::Words;
 ///
 /// let check = Procedure::new(
 ///     ProcedureKind::Check,

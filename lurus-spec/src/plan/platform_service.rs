@@ -1,6 +1,6 @@
 //! Functions that a platform may provide.
 
-use crate::words::Words;
+use crate::localization::Words;
 
 /// A function that some platforms provide themselves. Components that exist only for this function are omitted there,
 /// unless the description keeps them.

@@ -2,7 +2,7 @@
 //!
 //! In: a component's knowledge of its product. Out: steps that a comparison of two descriptions prints.
 
-use crate::words::Words;
+use crate::localization::Words;
 
 /// The steps for members that come and go while others run.
 #[derive(Clone, Debug, PartialEq, Eq)]

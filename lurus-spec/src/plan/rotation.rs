@@ -5,7 +5,7 @@
 //! them.
 
 use crate::literal::{Name, SecretName};
-use crate::words::Words;
+use crate::localization::Words;
 
 /// The steps by which a secret changes while everything runs.
 ///

@@ -37,11 +37,11 @@
 use serde::Serialize;
 
 use crate::literal::Name;
+use crate::localization::Words;
 use crate::plan::automation::{AutomatedStep, Automation};
 use crate::plan::runbook_line::{act, lines_of_words, named};
 use crate::plan::{Act, Gate, Instruction, Procedure, ProcedureKind};
 use crate::template::render;
-use crate::words::Words;
 
 #[cfg(test)]
 mod tests;

@@ -5,9 +5,9 @@
 
 use std::fmt;
 
+use crate::localization::listed;
 use crate::model::Omitted;
 use crate::report::Origin;
-use crate::words::listed;
 
 /// A feature that the target of a plan does not have, with all settings that need it.
 #[derive(Clone, Debug, PartialEq, Eq)]

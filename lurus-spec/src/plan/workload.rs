@@ -9,9 +9,9 @@ use super::{
     PortName, Provided, Remembered, Resizing, Role, Runs, Spelling, Symbol, Text, Tls,
 };
 use crate::literal::{AbsPath, Duration, EnvName, HostName, Image, Name, Port, SecretName, Size};
+use crate::localization::Words;
 use crate::model::Meta;
 use crate::report::Origin;
-use crate::words::Words;
 use crate::yaml::Node;
 
 /// A group of equal members of one program. Releases add fields, so write it with a base: `Workload { command, ..lowering.workload(…) }`.

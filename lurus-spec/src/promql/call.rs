@@ -1,6 +1,6 @@
 //! Functions and aggregations, with checks of their arguments.
 
-use super::words::{AGGREGATIONS, EXPERIMENTS, FUNCTIONS, Last};
+use super::keywords::{AGGREGATIONS, EXPERIMENTS, FUNCTIONS, Last};
 use super::{Feature, Form, Kind, Mistake, Part, Reader, mistake};
 use crate::report::nearest;
 

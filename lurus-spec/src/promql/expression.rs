@@ -1,6 +1,6 @@
 //! Operators and their operands, with checks of the types on both sides.
 
-use super::words::{NEVER_SERIES, OPERATORS, Operation, Operator, TRIMS};
+use super::keywords::{NEVER_SERIES, OPERATORS, Operation, Operator, TRIMS};
 use super::{Kind, Mistake, Part, Reader, mistake};
 
 /// How deep expressions may be nested: more than people write, and less than a thread's stack holds.

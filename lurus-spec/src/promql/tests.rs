@@ -1,6 +1,6 @@
 //! Tests of what an expression asks for. Of each that is read or refused here, `promtool check rules` says the same.
 
-use super::words::{FUNCTIONS, Last};
+use super::keywords::{FUNCTIONS, Last};
 use super::{Compare, calls, duration, read};
 use crate::literal::Duration;
 

@@ -14,34 +14,34 @@ mod client_auth;
 mod clients;
 pub mod compose;
 mod connections;
+mod dockerfile;
 pub mod encryption;
+mod file_content;
 pub mod hosts;
 pub mod k3s;
-mod kept;
 pub mod local;
 mod migration;
+mod nftables;
 mod numbers;
-mod packet_filter;
-mod recipe;
-mod referred;
+mod persistent_volumes;
+mod referents;
 mod shell;
 #[cfg(test)]
 mod tests;
 mod tls;
-mod written;
 
 use std::borrow::Cow;
 
 use crate::component::{Check, Rule};
 use crate::file_tree::FileTree;
+use crate::localization::Words;
 use crate::model::Upgrade;
 use crate::plan::{Act, Cost, Member, Plan, Platform, Text};
 use crate::report::Report;
-use crate::words::Words;
 
 pub use access::Access;
-pub use kept::Kept;
-pub use packet_filter::Admitted;
+pub use nftables::Admitted;
+pub use persistent_volumes::Kept;
 pub use tls::{Holder, Names, holders};
 
 /// A platform that can run a plan: its properties, and how it writes the files.

@@ -1,6 +1,6 @@
 //! What all targets write of one description.
 
-mod at_once;
-mod bounds;
+mod concurrency;
+mod isolation;
 mod rented;
 mod services;

@@ -11,14 +11,14 @@ use std::borrow::Cow;
 
 use lurus_literal::Port;
 
-mod form;
 mod key;
 mod print;
 pub mod read;
+mod template;
 mod value;
 
-pub use form::Form;
 pub use key::{Key, commented};
+pub use template::Form;
 pub use value::{value, values};
 
 use print::Format;

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # The copy of a volume in a move, with real rsync and without a cluster: both hosts are this machine's Docker. Needs root.
 set -euo pipefail
-cd "$(dirname "$0")/../../../xtask/src/plan/rollout"
-# shellcheck source=xtask/src/plan/rollout/copying.sh
+cd "$(dirname "$0")/../../../xtask/src/planner/rollout"
+# shellcheck source=xtask/src/planner/rollout/copying.sh
 . ./copying.sh
 script=$PWD/moving.sh project=lurus-copy-$$ wire=$(mktemp) limit=1G
 trap 'docker volume rm --force "$project"-{old_data,new_data,new_data.incoming} >/dev/null; rm "$wire"' EXIT

@@ -6,11 +6,11 @@
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, bail, ensure};
-use lurus_e2e::patience::{self, INTERVAL};
-use lurus_e2e::score::show;
+use lurus_e2e::results::show;
+use lurus_e2e::wait::{self, INTERVAL};
 use serde_json::json;
 
-use super::loss::Span;
+use super::data_age::Span;
 use super::{PROGRAM, READY, Trial};
 
 /// The images that only this test uses, written as the other pins are.
@@ -141,7 +141,7 @@ impl Trial {
     /// Waits until the repository gives this reason why no backups can be kept.
     async fn refuses(&self, reason: &str) -> Result<()> {
         let what = "the repository refuses backups";
-        patience::until(what, READY, INTERVAL, async || {
+        wait::until(what, READY, INTERVAL, async || {
             let Err(why) = self.ask_repository(&["python3", PROGRAM, "check"]).await else {
                 bail!("it says that they can be kept");
             };

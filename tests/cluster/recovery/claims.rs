@@ -4,8 +4,8 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
-use lurus_e2e::book::RunbookStep;
-use lurus_e2e::score::show;
+use lurus_e2e::results::show;
+use lurus_e2e::runbook::RunbookStep;
 
 /// The claims of a cluster, with the commands that prove them.
 #[derive(Debug)]

@@ -13,7 +13,7 @@ use lurus_e2e::shell::LINE;
 use lurus_spec::targets::hosts::quoted;
 use tokio::process::Command;
 
-use super::prepared::for_test;
+use super::setup::for_test;
 
 /// The first argument. No command has this name.
 const FOR_TEST: &str = "for-e2e-recovery";

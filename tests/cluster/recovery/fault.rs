@@ -7,13 +7,13 @@ use std::slice::from_ref;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, ensure};
-use lurus_e2e::patience::{self, INTERVAL};
 use lurus_e2e::shell::LINE;
+use lurus_e2e::wait::{self, INTERVAL};
 
 use super::Trial;
 use super::archive::{Database, after_hole};
 use super::database::LATER;
-use super::queue::Queue;
+use super::wal_queue::Queue;
 
 /// How long the repository is away: longer than the timeouts of pgBackRest and the pause of PostgreSQL's archiver, of a minute each.
 const AWAY: Duration = Duration::from_secs(90);
@@ -75,13 +75,13 @@ impl Trial {
         self.project.start(&repository).await?;
         let reached = async || database.reaches_archive(&self.project, &primary).await;
         let what = "the repository is back";
-        patience::until(what, self.bounds.rejoin, INTERVAL, reached).await?;
+        wait::until(what, self.bounds.rejoin, INTERVAL, reached).await?;
         queue.open()?;
         self.archived(database, &primary).await?;
         // It looks for holes once a minute, and when it starts.
         self.project.kill(from_ref(&repository)).await?;
         self.project.start(&repository).await?;
-        let copied = patience::until("a backup is made", LINE, INTERVAL * 4, async || {
+        let copied = wait::until("a backup is made", LINE, INTERVAL * 4, async || {
             let moments = self.moments(component).await?;
             let hole = after_hole(&moments);
             ensure!(hole.is_some(), "the newest backup is from before");
@@ -104,7 +104,7 @@ impl Trial {
         let copy = self.claims.store(component)?.copy.clone();
         let killed = async {
             let begun = async || database.hold_backup(&self.project, &primary).await;
-            patience::until("a backup begins", BEGINS, INTERVAL / 5, begun).await?;
+            wait::until("a backup begins", BEGINS, INTERVAL / 5, begun).await?;
             self.project.kill(from_ref(&primary)).await
         };
         let both = async { tokio::join!(killed, self.shell.types(&copy)) };
@@ -118,7 +118,7 @@ impl Trial {
         eprintln!("  that backup {ending}");
         let start = Instant::now();
         let what = "another member is the primary";
-        patience::until(what, self.bounds.postgres, INTERVAL, async || {
+        wait::until(what, self.bounds.postgres, INTERVAL, async || {
             let now = self.primary(database).await?;
             ensure!(now != primary, "{now} still is");
             Ok(())

@@ -7,7 +7,7 @@ use std::time::Instant;
 
 use anyhow::Result;
 use lurus_e2e::lane::{self, Lane};
-use lurus_e2e::patience::{self, INTERVAL};
+use lurus_e2e::wait::{self, INTERVAL};
 
 use super::Trial;
 use super::claims::Host;
@@ -40,7 +40,7 @@ impl Trial {
         let standing: Vec<&Lane> = self.lanes.iter().filter(stands).collect();
         let bound = self.bounds.postgres;
         let what = "the members on other hosts take over";
-        let over = patience::until(what, bound, INTERVAL, async || {
+        let over = wait::until(what, bound, INTERVAL, async || {
             let mut standing = standing.iter();
             standing.try_for_each(|lane| lane.must(|ledger| ledger.answers_since(dead)))
         });

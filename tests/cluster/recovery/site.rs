@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, anyhow};
 use lurus_e2e::lane;
-use lurus_e2e::score::show;
+use lurus_e2e::results::show;
 use lurus_spec::targets::compose::{ComposeService, ServiceKind};
 
 use super::Trial;

@@ -3,7 +3,7 @@
 //! Input: a plan. Output: steps before and after the procedure that the test follows. The commands are those of the book, with the
 //! words filled in that a reader replaces. The table is in the database that every server has, so this module need not know others.
 
-use lurus_e2e::book::{RunbookStep, procedure};
+use lurus_e2e::runbook::{RunbookStep, procedure};
 use lurus_spec::plan::{Instruction, Plan, Procedure};
 use lurus_spec::targets::local::Local;
 

@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use lurus_e2e::book::RunbookStep;
-use lurus_e2e::drill::Drill;
-use lurus_e2e::patience;
+use lurus_e2e::local_test::Drill;
+use lurus_e2e::runbook::RunbookStep;
 use lurus_e2e::shell::LocalShell;
+use lurus_e2e::wait;
 use lurus_spec::literal::Name;
 use lurus_spec::model::Described as _;
 use lurus_spec::plan::{Instruction, Plan};
@@ -54,8 +54,7 @@ pub(super) async fn pass(
             let printed = step.follow(async |line| shell.types(&line.types).await);
             printed.await.map(drop)
         };
-        let outcome =
-            patience::until(&title, drill.bounds.rejoin, Duration::from_secs(5), ask).await;
+        let outcome = wait::until(&title, drill.bounds.rejoin, Duration::from_secs(5), ask).await;
         drill.score.check(component.as_str(), &title, outcome);
     }
 }

@@ -8,9 +8,9 @@ use anyhow::{Context as _, Result};
 use camino::{Utf8Path, Utf8PathBuf};
 use clap::Parser as _;
 use lurus_commands::tool::Files;
-use lurus_e2e::book::RunbookStep;
-use lurus_e2e::drill::{self, Drill};
 use lurus_e2e::interrupt::interruptible;
+use lurus_e2e::local_test::{self, Drill};
+use lurus_e2e::runbook::RunbookStep;
 use lurus_e2e::shell::LocalShell;
 use lurus_e2e::{check_monitoring, prepare, use_services};
 use lurus_e2e::{images, process};
@@ -196,7 +196,7 @@ impl Run<'_> {
             .collect()
     }
 
-    fn drill_options(&self) -> Result<drill::Options> {
+    fn drill_options(&self) -> Result<local_test::Options> {
         let bound = format!("--bound-rejoin={}", self.options.timeout);
         let mut arguments = vec!["starts".to_owned(), "--only-up".to_owned(), bound];
         arguments.extend(
@@ -205,7 +205,7 @@ impl Run<'_> {
                 .map(|member| format!("--unseen={member}")),
         );
         arguments.extend(self.options.keep.then(|| "--keep".to_owned()));
-        Ok(drill::Options::try_parse_from(arguments)?)
+        Ok(local_test::Options::try_parse_from(arguments)?)
     }
 
     /// Runs a command line with only [`TOOLS`] on the `PATH`.

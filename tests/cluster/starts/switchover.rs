@@ -5,12 +5,12 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail};
 use camino::Utf8Path;
-use lurus_e2e::book::{Line, RunbookStep, procedures};
-use lurus_e2e::drill::Drill;
-use lurus_e2e::patience::INTERVAL;
+use lurus_e2e::local_test::Drill;
+use lurus_e2e::runbook::{Line, RunbookStep, procedures};
 use lurus_e2e::service::Hazard;
 use lurus_e2e::shell::LocalShell;
-use lurus_e2e::{lane, patience};
+use lurus_e2e::wait::INTERVAL;
+use lurus_e2e::{lane, wait};
 use lurus_spec::Compiled;
 use lurus_spec::plan::{Platform as _, ProcedureKind};
 use lurus_spec::targets::Target as _;
@@ -55,7 +55,7 @@ pub(super) async fn follow(drill: &mut Drill, procedure: &Procedure) -> Result<(
     drill.score.check("", &done, whole);
     let what = "every client gets answers after the procedure";
     let recovered = async || lane::recovered(&drill.lanes, last);
-    let recovered = patience::until(what, drill.bounds.others, INTERVAL, recovered).await;
+    let recovered = wait::until(what, drill.bounds.others, INTERVAL, recovered).await;
     let done = format!("{title}: writes work afterwards");
     drill.score.check("", &done, recovered);
     lane::stop(&mut drill.lanes).await?;

@@ -16,8 +16,8 @@ use tokio::process::Command;
 use self::health::Asked;
 pub use self::health::NEVER;
 use crate::layout::Layout;
-use crate::patience;
 use crate::process;
+use crate::wait;
 
 /// A project that this run may create and destroy.
 pub struct Project {
@@ -190,7 +190,7 @@ impl Project {
         self.compose(&arguments, bound).await?;
         let mut shown = String::new();
         let left = bound.saturating_sub(start.elapsed());
-        patience::until("up", left, Duration::from_secs(2), async || {
+        wait::until("up", left, Duration::from_secs(2), async || {
             let outcome = self.waiting(&kinds).await;
             if let Err(waiting) = &outcome {
                 let waiting = format!("{waiting:#}");
@@ -260,7 +260,7 @@ impl Project {
         killed.with_context(|| format!("{names} cannot be killed"))?;
         let what = format!("{names}: gone");
         let inspect = [&["inspect", "--format", "{{.State.Running}}"], &ids[..]].concat();
-        patience::until(&what, QUERY, Duration::from_millis(100), async || {
+        wait::until(&what, QUERY, Duration::from_millis(100), async || {
             let running = self.engine.docker(&inspect, QUERY).await?;
             ensure!(!running.contains("true"), "still running after SIGKILL");
             Ok(())

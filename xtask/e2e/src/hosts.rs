@@ -3,18 +3,18 @@
 //! results.
 //!
 //! In: a compiled cluster. Out: progress on standard error, tables and the count on standard output, and whether every check passed.
-//! This module does not know how hosts are created: [`host_program`] describes the program that does it.
+//! This module does not know how hosts are created: [`provisioner`] describes the program that does it.
 
 pub(crate) mod agent;
-mod book;
 mod change;
-mod doors;
 mod fault;
+mod firewall;
 mod injection;
-mod part;
 mod partial;
 mod rollout;
+mod runbook;
 mod site;
+mod subset;
 mod webhook;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -30,28 +30,28 @@ use lurus_spec::component::Cluster;
 use lurus_spec::plan::{Plan, Platform as _};
 use lurus_spec::targets::hosts::Hosts;
 
-use self::book::SshShell;
 pub(crate) use self::change::keep_older_encryption;
 use self::change::{Change, Described, changed, upgraded};
 use self::fault::Fault;
 use self::injection::Failure;
-use self::part::Part;
+use self::runbook::SshShell;
 use self::site::{CLIENT, Site, named};
+use self::subset::Part;
 use crate::arguments::{ON_HOST, rest};
 use crate::compose::{Inside, LeftOut, Project};
 use crate::contract::Clients;
-use crate::drill::Bounds;
 use crate::env_file::EnvFile;
 use crate::files::read;
-use crate::host_program::{self, Program};
 use crate::images;
 use crate::interrupt::interruptible;
 use crate::lane::Lane;
-use crate::patience::{self, INTERVAL};
+use crate::local_test::Bounds;
+use crate::provisioner::{self, Program};
 use crate::remote::{self, Ask, Listed, Post, Remote};
-use crate::score::Score;
+use crate::results::Score;
 use crate::service::postgres::RECONNECTING;
 use crate::service::{self, Offer, Service, Victim, Writer};
+use crate::wait::{self, INTERVAL};
 
 /// Tests the files for hosts, each on a host of its own
 #[derive(Parser)]
@@ -99,7 +99,7 @@ pub(crate) async fn run(files: &Files, compiled: &Compiled, arguments: &Argument
     let site = Site::new(plan, &part)?;
     let program = match &arguments.hosts {
         Some(Some(program)) => program.canonicalize_utf8()?.into_std_path_buf(),
-        Some(None) | None => host_program::built_in()?,
+        Some(None) | None => provisioner::built_in()?,
     };
     let directory = tempfile::Builder::new().prefix("lurus-e2e-").tempdir()?;
     let root = Utf8PathBuf::try_from(directory.path().to_owned())?;
@@ -321,7 +321,7 @@ impl Field {
         }
         for (host, project) in &self.projects {
             let what = format!("{host} is ready");
-            patience::until(&what, bound, INTERVAL, async || project.all_ready().await).await?;
+            wait::until(&what, bound, INTERVAL, async || project.all_ready().await).await?;
         }
         let event = "every service is ready";
         self.score.happened(step, event, start, bound);
@@ -430,7 +430,7 @@ impl Field {
             let component = service.component();
             let what = format!("{component}: every member has joined and is up to date");
             let left = bound.saturating_sub(start.elapsed());
-            patience::until(&what, left, INTERVAL, async || match service {
+            wait::until(&what, left, INTERVAL, async || match service {
                 Service::Postgres(_) | Service::Etcd(_) => {
                     service.whole(&Engines(&self.projects)).await
                 }
@@ -497,7 +497,7 @@ impl Field {
         }
         let mut holder = None;
         let what = "one host has the virtual address";
-        patience::until(what, bound, INTERVAL / 5, async || {
+        wait::until(what, bound, INTERVAL / 5, async || {
             let holders = self.holders(away).await?;
             ensure!(holders.len() == 1, "it is on {} hosts", holders.len());
             holder = holders.into_iter().next();

@@ -13,10 +13,10 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
 use crate::ledger::{Ledger, sample};
-use crate::patience::{self, INTERVAL};
 use crate::remote::{self, Ask, Post};
-use crate::score::{Score, show};
+use crate::results::{Score, show};
 use crate::service::{Offer, Service, Writer};
+use crate::wait::{self, INTERVAL};
 
 /// A writer with its ledger.
 pub struct Lane {
@@ -195,7 +195,7 @@ pub async fn start(lanes: &mut [Lane], before: &str, bound: Duration) -> Result<
     let begin = Instant::now();
     lanes.iter_mut().for_each(Lane::start);
     let what = format!("every client gets answers before {before}");
-    patience::until(&what, bound, INTERVAL, async || recovered(lanes, begin)).await?;
+    wait::until(&what, bound, INTERVAL, async || recovered(lanes, begin)).await?;
     tokio::time::sleep(STEADY).await;
     Ok(())
 }
@@ -215,7 +215,7 @@ pub async fn recover(
     fault: &str,
 ) {
     let what = "every client gets acknowledgements again";
-    let outcome = patience::until(what, bound, INTERVAL, async || recovered(lanes, since)).await;
+    let outcome = wait::until(what, bound, INTERVAL, async || recovered(lanes, since)).await;
     let title = format!("all writes and requests succeed again ({fault})");
     score.check("", &title, outcome);
 }
@@ -260,7 +260,7 @@ pub async fn read_back(
         for lane in lanes.iter().filter(|lane| lane.service == place) {
             let what = format!("reading back {}", lane.title);
             let mut found = Vec::new();
-            let read = patience::until(&what, bound, INTERVAL, async || {
+            let read = wait::until(&what, bound, INTERVAL, async || {
                 found = lane.found(service).await?;
                 Ok(())
             });

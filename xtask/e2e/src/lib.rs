@@ -16,15 +16,13 @@
     reason = "the modules are public only for the tests of Lurus"
 )]
 
-pub use drill::first_use::{check_monitoring, prepare, use_services};
+pub use local_test::smoke::{check_monitoring, prepare, use_services};
 pub use program::{on_host, run};
 
 // What the tests of Lurus use for clusters that no description has.
 pub mod application;
-pub mod book;
 pub mod compose;
 pub mod contract;
-pub mod drill;
 pub mod env_file;
 pub mod files;
 pub mod foreground;
@@ -32,24 +30,26 @@ pub mod images;
 pub mod interrupt;
 pub mod lane;
 pub mod layout;
+pub mod local_test;
 pub mod lock;
 pub mod log_store;
-pub mod patience;
 pub mod process;
-pub mod score;
+pub mod results;
+pub mod runbook;
 pub mod service;
 pub mod shell;
 pub mod table;
 pub mod tls;
+pub mod wait;
 
 mod arguments;
 mod cache;
-mod catalogue;
+mod consul;
 mod dashboard;
-mod host_program;
 mod hosts;
 mod http;
 mod ledger;
+mod monitoring;
 mod program;
+mod provisioner;
 mod remote;
-mod watch;

@@ -6,8 +6,8 @@ use clap::Parser as _;
 use lurus_commands::tool::{Arguments, Files, Refusal};
 
 use crate::arguments::ON_HOST;
-use crate::drill;
 use crate::hosts::{self, agent};
+use crate::local_test;
 
 /// Tests what the arguments of `cargo xtask e2e` name. Returns whether every check passed.
 ///
@@ -28,7 +28,7 @@ async fn tested(files: &Files, arguments: &Arguments) -> anyhow::Result<bool> {
         let compiled = files.compile(&cluster)?;
         passed &= match arguments.hosts {
             Some(_) => hosts::run(files, &compiled, arguments).await?,
-            None => drill::run(files, &compiled, arguments).await?,
+            None => local_test::run(files, &compiled, arguments).await?,
         };
     }
     Ok(passed)
@@ -58,7 +58,7 @@ mod tests {
     #[test]
     fn the_command_lines_are_consistent() {
         agent::Options::command().debug_assert();
-        drill::Options::command().debug_assert();
+        local_test::Options::command().debug_assert();
         hosts::Options::command().debug_assert();
     }
 }

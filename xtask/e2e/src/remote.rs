@@ -11,8 +11,8 @@ use serde_json::Value;
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader, Lines};
 use tokio::process::{Child, ChildStdin, ChildStdout};
 
-use crate::host_program::Program;
 use crate::ledger::Answer;
+use crate::provisioner::Program;
 
 /// A request to an agent. `place` is the index of a service in the list of services.
 #[derive(Debug, Serialize, Deserialize)]

@@ -20,7 +20,7 @@ use crate::repo::workspace::Workspace;
 use crate::system::environment;
 use crate::system::images;
 use crate::system::outcome::Failure;
-use crate::system::stray::is_stray;
+use crate::system::stray_files::is_stray;
 use crate::system::terminal::eprint;
 
 /// The compose project of a cluster.

@@ -9,7 +9,7 @@ use lurus_spec::Compiled;
 use lurus_spec::file_tree::TreePath;
 use lurus_spec::literal::Name;
 use lurus_spec::plan::{Build, Plan};
-use lurus_spec::record::{Change, Subject};
+use lurus_spec::settings::{Change, Subject};
 
 use super::effect::ProjectFiles;
 use crate::repo::sync::FileDiff;

@@ -15,8 +15,8 @@ use std::fmt;
 
 use lurus_spec::Compiled;
 use lurus_spec::file_tree::{FileTree, TreePath};
-use lurus_spec::record::{Record, Subject};
 use lurus_spec::report::Diagnostic;
+use lurus_spec::settings::{Record, Subject};
 use lurus_spec::targets::hosts::quoted;
 
 pub(crate) use self::consent::Consents;

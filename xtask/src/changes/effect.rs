@@ -13,7 +13,7 @@ use lurus_spec::plan::Cost;
 use lurus_spec::targets::compose::{ComposeFile, ComposeService};
 use serde_json::Value;
 
-use super::key::costs;
+use super::key_costs::costs;
 
 /// A compose file, or all compose files of a folder together.
 #[derive(Clone, Debug, Default)]

@@ -16,11 +16,11 @@ use lurus_spec::compile;
 use lurus_spec::file_tree::digest;
 use lurus_spec::prelude::{Alertmanager, Cluster, Key, Loss, Receiver, Recovery};
 use lurus_spec::product::BUILT_IN;
-use lurus_spec::record::complete::leaf_changes;
-use lurus_spec::record::{Change, Record};
+use lurus_spec::settings::full_diff::leaf_changes;
+use lurus_spec::settings::{Change, Record};
 
 use self::case::{Case, Text};
-use super::distinct;
+use super::dedup;
 use super::report::Report;
 use crate::repo::description::Description;
 use crate::repo::sync::{Before, Scope};
@@ -182,7 +182,7 @@ fn comment(old: &Description, new: &Description) -> String {
         Vec::new(),
         |_, _| Vec::new(),
     );
-    report.comment(&distinct::edits(new, &comparison, &report), None)
+    report.comment(&dedup::edits(new, &comparison, &report), None)
 }
 
 #[test]

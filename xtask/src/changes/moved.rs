@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use lurus_spec::plan::{Cost, Platform as _};
-use lurus_spec::record::{NAME, Record};
+use lurus_spec::settings::{NAME, Record};
 use lurus_spec::targets::hosts::Hosts;
 
 use crate::repo::description::Description;

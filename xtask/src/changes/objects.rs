@@ -17,7 +17,7 @@ use lurus_spec::targets::k3s::objects;
 use serde_json::Value;
 
 use super::effect::{Line, Severity, line, ranges};
-use super::key::of_texts;
+use super::key_costs::of_texts;
 use object::Object;
 
 /// The objects of a file that are added, removed or changed, by kind and name.

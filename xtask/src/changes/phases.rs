@@ -1,6 +1,6 @@
 //! A rollout on hosts, from its first phase to its last.
 //!
-//! `diff` [prints](super::story) the phases that follow from the files alone. `rollout` [plans](crate::plan::rollout) all of them,
+//! `diff` [prints](super::impact) the phases that follow from the files alone. `rollout` [plans](crate::planner::rollout) all of them,
 //! from what the hosts run. Both leave out those that have nothing to do.
 
 use lurus_spec::literal::Name;

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use lurus_spec::literal::Name;
 use lurus_spec::plan::{Plan, Workload};
-use lurus_spec::record::Record;
+use lurus_spec::settings::Record;
 
 use super::phases::{Turn, Update};
 

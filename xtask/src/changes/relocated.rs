@@ -6,8 +6,8 @@ use std::fmt;
 use lurus_spec::Compiled;
 use lurus_spec::literal::Name;
 use lurus_spec::plan::{Member, Plan, Platform as _, Transfer, Workload};
-use lurus_spec::record::held::held_on;
-use lurus_spec::record::{Change, Record, Subject};
+use lurus_spec::settings::pinned_members::held_on;
+use lurus_spec::settings::{Change, Record, Subject};
 use lurus_spec::targets::hosts::Hosts;
 
 /// A member that was on another host, or at another address.

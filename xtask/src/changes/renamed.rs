@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use lurus_spec::Compiled;
 use lurus_spec::plan::Platform as _;
-use lurus_spec::record::{NAME, Record, Subject};
+use lurus_spec::settings::{NAME, Record, Subject};
 use lurus_spec::targets::hosts::Hosts;
 
 use crate::repo::description::Description;

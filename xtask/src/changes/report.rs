@@ -12,8 +12,8 @@ use lurus_spec::file_tree::FileTree;
 use lurus_spec::guarantees::{self, Guarantees};
 use lurus_spec::plan::Plan;
 use lurus_spec::plan::Platform as _;
-use lurus_spec::record::complete::{LURUS_VERSION, leaf_changes};
-use lurus_spec::record::{self, Change, Record, Subject};
+use lurus_spec::settings::full_diff::{LURUS_VERSION, leaf_changes};
+use lurus_spec::settings::{self, Change, Record, Subject};
 use lurus_spec::targets::TARGETS;
 use lurus_spec::targets::hosts::Hosts;
 use serde::Serialize;
@@ -22,9 +22,9 @@ pub(crate) use self::comment::LONGEST_COMMENT;
 use super::cause::unexplained;
 use super::danger::{Consents, Danger, endangered_in, with_consents};
 use super::effect::Severity;
+use super::impact::{Price, disturbance, orders, prices};
 use super::renamed::Renamed;
 use super::resized::earlier;
-use super::story::{Price, disturbance, orders, prices};
 use super::{Disturbance, by_hand, compose_at, compose_files, folder, new_secrets};
 use crate::repo::description::Description;
 use crate::repo::sync::{Comparison, FileDiff};
@@ -184,7 +184,7 @@ impl ClusterReport {
         comparison: &Comparison,
         diffs: &[&FileDiff],
     ) {
-        let recorded = comparison.before(&format!("{}/{}", self.name, record::NAME));
+        let recorded = comparison.before(&format!("{}/{}", self.name, settings::NAME));
         self.state = match recorded {
             Some(_) => State::Changed,
             None if comparison.had(&self.name) => State::Unknown,

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 
 use lurus_spec::Compiled;
 use lurus_spec::plan::{Cost, Plan, Steps, Workload};
-use lurus_spec::record::resized::recorded;
-use lurus_spec::record::{NAME, Record, Subject};
+use lurus_spec::settings::resized::recorded;
+use lurus_spec::settings::{NAME, Record, Subject};
 use lurus_spec::targets::Kept;
 
 use super::effect::{Line, line, ranges};

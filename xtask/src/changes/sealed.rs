@@ -10,7 +10,7 @@ use walkdir::WalkDir;
 
 use crate::repo::commit::Commit;
 use crate::system::outcome::Failure;
-use crate::system::stray::is_stray;
+use crate::system::stray_files::is_stray;
 use crate::system::terminal::count;
 
 /// Contents by their paths in `secrets/`.

@@ -6,7 +6,7 @@ use clap::Args;
 use lurus_spec::Compiled;
 use lurus_spec::check::check_accepted;
 use lurus_spec::model::Accepted;
-use lurus_spec::plan::reach::Unreachable;
+use lurus_spec::plan::client_access::Unreachable;
 use lurus_spec::report::json::{Package, messages};
 use lurus_spec::report::{Code, Diagnostic};
 

@@ -6,14 +6,14 @@ use clap::Args;
 use lurus_spec::Compiled;
 
 use crate::changes::danger::Consents;
-use crate::changes::distinct::{self, Edit};
+use crate::changes::dedup::{self, Edit};
 use crate::changes::report::{LONGEST_COMMENT, Report};
 use crate::changes::{fits, renamed, sealed};
-use crate::check::felt;
 use crate::repo::commit::Commit;
 use crate::repo::description::{self, Warnings};
 use crate::repo::sync::{Before, FileDiff};
 use crate::repo::workspace::Workspace;
+use crate::safety::felt;
 use crate::secrets;
 use crate::system::format::Format;
 use crate::system::outcome::{Failure, Verdict};
@@ -111,7 +111,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     );
     report.has_base = commit.is_some();
     let is_unchanged = comparison.changes.is_empty() && !report.has_other_changes();
-    let edits = || distinct::edits(&description, &comparison, &report);
+    let edits = || dedup::edits(&description, &comparison, &report);
     let out = if arguments.message_format == Format::Json {
         report.json(&edits(), commit.as_ref())
     } else if arguments.markdown {

@@ -16,7 +16,7 @@ use crate::repo::description::{self, Warnings};
 use crate::repo::workspace::Workspace;
 use crate::system::outcome::{Failure, Verdict};
 use crate::system::terminal::eprint;
-use crate::system::{neighbours, ports};
+use crate::system::{arp_table, ports};
 
 pub use self::files::{Files, Refusal};
 
@@ -103,7 +103,7 @@ pub(crate) fn run(
             )));
         }
         if !tools.is_empty() {
-            neighbours::warn(files.started().count());
+            arp_table::warn(files.started().count());
             if ports::offset(
                 &workspace.generated.join(name),
                 &compiled.plans[Local.name()],

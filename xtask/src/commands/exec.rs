@@ -3,7 +3,7 @@
 use std::io::{self, IsTerminal as _};
 
 use clap::Args;
-use lurus_spec::plan::past_server::PastServer;
+use lurus_spec::plan::recovery_server::PastServer;
 use lurus_spec::plan::{Member, Text, Workload};
 use lurus_spec::targets::Access;
 

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use camino::Utf8Path;
 use clap::Args;
-use lurus_spec::check::loss::time::explain_failover;
+use lurus_spec::check::loss::failover_time::explain_failover;
 use lurus_spec::component::Cluster;
 use lurus_spec::file_tree::{File, TextImpact, TreePath};
 use lurus_spec::model::SettingRecord;
@@ -14,7 +14,7 @@ use lurus_spec::plan::{Cost, Member, Plan, Workload};
 use lurus_spec::report::nearest;
 use serde_json::json;
 
-use crate::changes::key::of_key;
+use crate::changes::key_costs::of_key;
 use crate::repo::description::{self, Warnings, rules};
 use crate::repo::workspace::Workspace;
 use crate::system::format::{Format, json_lines};

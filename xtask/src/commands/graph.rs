@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use clap::Args;
-use lurus_spec::book::topology::topology_svg;
 use lurus_spec::check::check;
 use lurus_spec::component::Cluster;
 use lurus_spec::literal::Name;
 use lurus_spec::plan::{Kind, Plan, Workload};
+use lurus_spec::runbook::topology::topology_svg;
 
 use crate::repo::description::{self, Warnings};
 use crate::repo::workspace::Workspace;

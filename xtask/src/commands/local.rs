@@ -3,7 +3,7 @@
 use clap::Args;
 
 use crate::operations::rollout::local::{self, Options};
-use crate::plan::local::TIMEOUT;
+use crate::planner::local::TIMEOUT;
 use crate::repo::workspace::Workspace;
 use crate::system::outcome::{Failure, Verdict};
 

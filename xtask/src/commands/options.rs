@@ -4,11 +4,11 @@ mod prelude;
 
 use clap::{Args, ValueEnum};
 use lurus_spec::component::Cluster;
+use lurus_spec::localization::Language;
 use lurus_spec::model::{CallDoc, Encryption, Key, Loss, Manual, OptionDoc, Recovery, ValueDoc};
 use lurus_spec::product::{BUILT_IN, BuiltIn};
 use lurus_spec::report::nearest;
 use lurus_spec::targets::TARGETS;
-use lurus_spec::words::Language;
 use serde_json::{Value, json};
 
 use crate::changes::cost;

@@ -3,12 +3,12 @@
 use clap::{ArgGroup, Args};
 use lurus_spec::check::{check, loss};
 
-use crate::check::Waivers;
 use crate::operations::members::{Running, Where};
-use crate::plan::in_place::InPlace;
+use crate::planner::in_place::InPlace;
 use crate::repo::description;
 use crate::repo::workspace::Workspace;
 use crate::run::{Anyway, Consent};
+use crate::safety::Waivers;
 use crate::system::outcome::{Failure, Verdict};
 use crate::system::target::On;
 use crate::system::terminal::print;

@@ -4,7 +4,7 @@ use camino::{Utf8Path, Utf8PathBuf};
 use clap::Args;
 use tempfile::NamedTempFile;
 
-use crate::observe::missed;
+use crate::observe::skipped_hosts;
 use crate::operations::members::{Running, Where};
 use crate::operations::procedure::{Approval, Request, Run};
 use crate::repo::workspace::Workspace;
@@ -132,7 +132,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     }
     let dump = arguments.dump.as_deref().map(Dump::begin).transpose()?;
     let mut run = Run::new(workspace, &cluster, &request)?;
-    missed::must_be_hosts(&cluster.plan, cluster.on, &arguments.without)?;
+    skipped_hosts::must_be_hosts(&cluster.plan, cluster.on, &arguments.without)?;
     run.without = &arguments.without;
     run.images = arguments.images.as_deref();
     run.file = dump.as_ref().map(|dump| dump.partial_path.as_path());

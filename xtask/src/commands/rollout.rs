@@ -5,7 +5,7 @@ use clap::Args;
 use lurus_spec::literal::HostName;
 
 use crate::backend::shell::Shell;
-use crate::observe::outside;
+use crate::observe::external_probe;
 use crate::operations::rollout::{
     Extent, Options, Pass, Rollout, local, name_waivers, saved_images, uncommitted_files,
 };
@@ -134,7 +134,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
             })?;
             if *on == On::Hosts && consent.plan.is_none() {
                 rollout.mark_as_deployed(&options);
-                print(&outside::report(plan, |host| {
+                print(&external_probe::report(plan, |host| {
                     arguments.without.iter().any(|down| down == host)
                 }))?;
             }

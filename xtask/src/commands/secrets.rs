@@ -8,7 +8,7 @@ mod yaml;
 pub(crate) use self::arguments::Arguments;
 use self::arguments::{Create, Fetch, Rotate, Verb};
 use crate::operations::rotation::{Outage, rotate};
-use crate::plan::rotation::certificates::Phase;
+use crate::planner::rotation::certificates::Phase;
 use crate::repo::description::clusters;
 use crate::repo::workspace::Workspace;
 use crate::run::Consent;

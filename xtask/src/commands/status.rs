@@ -9,10 +9,10 @@ use lurus_spec::plan::Plan;
 use crate::backend::shell::Shell;
 use crate::observe::Observer;
 use crate::observe::drift::{self, Finding, Kind, products, text};
+use crate::observe::external_probe;
+use crate::observe::health::{Vitals, table};
 use crate::observe::history::missing_commits;
 use crate::observe::journal::Journals;
-use crate::observe::outside;
-use crate::observe::vitals::{Vitals, table};
 use crate::repo::commit::Checkout;
 use crate::repo::description::{self, Warnings};
 use crate::repo::workspace::Workspace;
@@ -196,7 +196,7 @@ impl Report<'_> {
                 false => Vec::new(),
             };
             let (site, vitals) = &both(
-                || outside::report(plan, |host| dead.contains(host)),
+                || external_probe::report(plan, |host| dead.contains(host)),
                 || Vitals::ask(&observer, &mut observed, comparisons),
             );
             self.findings(vitals.causes(&[drift.silent, causes, rest.clone()].concat()))?;

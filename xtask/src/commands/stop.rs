@@ -3,11 +3,11 @@
 use clap::Args;
 
 use crate::backend::members;
-use crate::check::Waivers;
 use crate::operations::members::{Running, Where, named};
-use crate::plan::in_place::Toggle;
+use crate::planner::in_place::Toggle;
 use crate::repo::workspace::Workspace;
 use crate::run::Consent;
+use crate::safety::Waivers;
 use crate::system::outcome::{Failure, Verdict};
 
 #[derive(Args)]

@@ -3,15 +3,15 @@
 use clap::Args;
 use lurus_spec::plan::Plan;
 
-use crate::check::Waivers;
-use crate::check::primaries::among;
 use crate::observe::hosts::Observed;
 use crate::observe::{Observer, Question};
 use crate::operations::members::{Running, Where, named};
 use crate::operations::procedure::{Approval, Request, Run};
-use crate::plan::in_place::no_switchover;
+use crate::planner::in_place::no_switchover;
 use crate::repo::workspace::Workspace;
 use crate::run::Consent;
+use crate::safety::Waivers;
+use crate::safety::primaries::among;
 use crate::system::outcome::{Failure, Verdict};
 use crate::system::terminal::print;
 

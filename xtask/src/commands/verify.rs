@@ -2,10 +2,10 @@
 //! the description.
 
 mod case;
-mod judge;
-mod place;
+mod execute;
+mod locate;
 mod service;
-mod trial;
+mod validators;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::fs::PermissionsExt as _;
@@ -20,15 +20,15 @@ use lurus_spec::targets::compose::is_compose_file;
 use walkdir::WalkDir;
 
 use self::case::{Case, Source};
-use self::judge::cases;
-use self::place::Places;
+use self::locate::Places;
 use self::service::Project;
+use self::validators::cases;
 use crate::repo::description::clusters;
 use crate::repo::sync::make_mounts_readable;
 use crate::repo::workspace::Workspace;
 use crate::secrets::tls;
 use crate::system::outcome::{Failure, Verdict};
-use crate::system::stray::is_stray;
+use crate::system::stray_files::is_stray;
 use crate::system::terminal::{ERROR, GOOD, HEADING, WARNING, columns, count, eprint, print};
 
 /// Check the generated files with the programs that read them
@@ -178,7 +178,7 @@ fn judge(case: &Case, places: &Places) -> Opinion {
         Ok(source) => source,
         Err(how) => return Opinion::Skipped(Skip { why: None, how }),
     };
-    let end = match trial::run(case, &source, places) {
+    let end = match execute::run(case, &source, places) {
         Ok(end) => end,
         Err(words) => return Opinion::Failed(source, words),
     };

@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 
 use lurus_spec::plan::{Kind, Member, Plan, Transfer, Workload};
-use lurus_spec::record::Record;
+use lurus_spec::settings::Record;
 
 use crate::changes::relocated::{is_rebuilt, relocations};
 use crate::observe::facts::{HostFacts, group_of};
-use crate::observe::former::with_aliases;
+use crate::observe::former_hosts::with_aliases;
 use crate::observe::hosts::Observed;
 
 #[derive(Clone, Debug)]

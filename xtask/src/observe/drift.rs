@@ -1,13 +1,13 @@
 //! How a running cluster differs from its committed files, and what to type to fix it.
 //!
-//! [`place`] compares what a Docker host has answered, and [`kubernetes`] asks through `kubectl`. [`products`] report on their own data.
+//! [`docker_host`] compares what a Docker host has answered, and [`kubernetes`] asks through `kubectl`. [`products`] report on their own data.
 
-mod contents;
+mod docker_host;
 mod folder;
+mod image_contents;
 mod kubernetes;
 mod maintenance;
 pub(crate) mod member_lists;
-mod place;
 pub(crate) mod products;
 #[cfg(test)]
 pub(crate) mod servers;
@@ -24,10 +24,10 @@ use lurus_spec::targets::compose::{ComposeFile, is_compose_file};
 use crate::backend::docker::LocalProject;
 use crate::backend::runtime::Ask;
 use crate::backend::shell::Shell;
+use crate::observe::drift::docker_host::Place;
+use crate::observe::drift::docker_host::unloaded;
 use crate::observe::drift::folder::Folder;
 use crate::observe::drift::kubernetes::Cluster;
-use crate::observe::drift::place::Place;
-use crate::observe::drift::place::unloaded;
 use crate::observe::hosts::{LOCAL, Observed};
 use crate::observe::{Observer, Topic};
 use crate::repo::workspace::Workspace;
@@ -173,7 +173,9 @@ fn of_places(plan: &Plan, places: &[Place<'_>], observed: &Observed) -> Drift {
             drift.running.extend(running);
         }
     }
-    drift.findings.extend(contents::compare(plan, observed));
+    drift
+        .findings
+        .extend(image_contents::compare(plan, observed));
     drift
 }
 

@@ -5,16 +5,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use lurus_spec::literal::{Name, Size};
 use lurus_spec::plan::member_list::Listed;
 use lurus_spec::plan::{Member, Plan, Workload};
-use lurus_spec::record::{NAME, Record};
+use lurus_spec::settings::{NAME, Record};
 
 use super::alerts::Alerts;
 use super::facts::HostFacts;
-use super::former::FormerHost;
+use super::former_hosts::FormerHost;
 use super::member_state;
 use super::reply::Reply;
 use crate::backend::answer::Answer;
 use crate::backend::runtime::{Readiness, States, Unready};
-use crate::observe::missed;
+use crate::observe::skipped_hosts;
 use crate::step::Instance;
 
 /// The name of the one host of `local`: this machine.
@@ -76,7 +76,7 @@ impl Observed {
     /// The hosts that a rotation has left out, as any host knows.
     pub(crate) fn behind(&self) -> BTreeSet<String> {
         let marks = self.hosts.values().flat_map(|facts| &facts.marks);
-        let hosts = marks.filter_map(|mark| mark.strip_prefix(missed::PREFIX));
+        let hosts = marks.filter_map(|mark| mark.strip_prefix(skipped_hosts::PREFIX));
         hosts.map(str::to_owned).collect()
     }
 

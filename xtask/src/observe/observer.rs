@@ -8,7 +8,7 @@ use std::io::Write as _;
 
 use lurus_spec::literal::Name;
 use lurus_spec::plan::{Index, Plan};
-use lurus_spec::targets::hosts::questions::Questions;
+use lurus_spec::targets::hosts::queries::Questions;
 use lurus_spec::targets::hosts::quoted;
 use lurus_spec::targets::k3s::{K3s, listed};
 use lurus_spec::targets::local::Local;
@@ -17,9 +17,9 @@ use tempfile::NamedTempFile;
 use super::alerts::Alerts;
 use super::facts::HostFacts;
 use super::facts::read::is_in_doubt;
-use super::former;
+use super::former_hosts;
 use super::hosts::{LOCAL, Observed};
-use super::question::{ALERTS, DRAINED, Question, ROLE};
+use super::query::{ALERTS, DRAINED, Question, ROLE};
 use super::reply::{Replies, Reply};
 use super::topic::{self, Topic};
 use crate::backend::answer::Answer;
@@ -64,7 +64,7 @@ impl<'a> Observer<'a> {
     ) -> Self {
         let hosts = match on {
             On::Local => [LOCAL.to_owned()].into(),
-            On::Hosts => former::in_use(plan)
+            On::Hosts => former_hosts::in_use(plan)
                 .into_iter()
                 .map(str::to_owned)
                 .collect(),

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use lurus_spec::targets::compose::questions::exit_codes_and_answers;
+use lurus_spec::targets::compose::queries::exit_codes_and_answers;
 
 use crate::backend::answer::is_unanswered;
 use crate::system::remote::last_line;

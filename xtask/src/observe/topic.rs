@@ -3,9 +3,9 @@
 use lurus_spec::file_tree::{File, FileTree};
 use lurus_spec::plan::Plan;
 use lurus_spec::targets::encryption;
-use lurus_spec::targets::hosts::differences::NEEDS_REBOOT;
+use lurus_spec::targets::hosts::drift::NEEDS_REBOOT;
 use lurus_spec::targets::hosts::holds::Hold;
-use lurus_spec::targets::hosts::questions::Questions;
+use lurus_spec::targets::hosts::queries::Questions;
 use lurus_spec::targets::hosts::{Hosts, quoted};
 
 use super::history::History;

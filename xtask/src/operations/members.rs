@@ -10,14 +10,14 @@ use lurus_spec::targets::Access;
 use lurus_spec::targets::hosts::quoted;
 
 use crate::backend::shell::Shell;
-use crate::check::{CheckedPlan, Waivers};
 use crate::observe::reply::Reply;
 use crate::observe::{Observer, Question, Topic};
-use crate::plan::in_place::InPlace;
+use crate::planner::in_place::InPlace;
 use crate::repo::description::{self, Warnings};
 use crate::repo::workspace::Workspace;
 use crate::run::lock::HostLock;
 use crate::run::{Consent, Runner};
+use crate::safety::{CheckedPlan, Waivers};
 use crate::system::outcome::{Failure, Verdict};
 use crate::system::remote::{self, each};
 use crate::system::target::On;

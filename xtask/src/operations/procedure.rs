@@ -1,5 +1,5 @@
 //! `backup`, `restore`, `copy` and `run`. A [`Request`] chooses a procedure; [`Run::carry_out`] reads the journals, has it
-//! [planned](crate::plan::procedure), and hands its checks and then its steps to the runner.
+//! [planned](crate::planner::procedure), and hands its checks and then its steps to the runner.
 
 mod approval;
 mod request;
@@ -19,15 +19,15 @@ pub(crate) use self::request::Request;
 use self::step::{Checks, Steps, running};
 use crate::backend::procedure::FUNCTIONS;
 use crate::backend::shell::Shell;
-use crate::check::CheckedPlan;
 use crate::observe::history::Deployment;
 use crate::observe::journal::{Attempt, Journal, Journals};
 use crate::operations::members::Running;
-use crate::plan::procedure::{Outline, Procedure, STOPPED_BEFORE, Start, fitted};
+use crate::planner::procedure::{Outline, Procedure, STOPPED_BEFORE, Start, fitted};
 use crate::repo::workspace::Workspace;
 use crate::run::journal::{JournalFiles, RESUMES, Recorder};
 use crate::run::lock::HostLock;
 use crate::run::{Consent, Phase, Runner};
+use crate::safety::CheckedPlan;
 use crate::system::outcome::{Failure, Verdict};
 use crate::system::terminal::{GOOD, HEADING, WARNING, count, print};
 

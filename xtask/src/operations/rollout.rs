@@ -1,6 +1,6 @@
 //! Deploys the committed files to the hosts of a cluster, whatever they run now.
 //!
-//! [`hosts`] observes them and calls the [planner](crate::plan::rollout::Planner), whose checked plans go to the [`Runner`].
+//! [`hosts`] observes them and calls the [planner](crate::planner::rollout::Planner), whose checked plans go to the [`Runner`].
 //!
 //! What the hosts run is read from them and not from the last commit: they may be behind it, and not all equally. Steps may be repeated, so
 //! the same command finishes an interrupted rollout.
@@ -31,18 +31,18 @@ use lurus_spec::targets::hosts::Hosts;
 use self::passes::{Deploy, Goal, Passes};
 pub(crate) use self::preflight::{name_waivers, saved_images, uncommitted_files};
 use crate::backend::shell::Shell;
-use crate::check::{CheckedPlan, Waivers};
 use crate::observe::facts::HostFacts;
-use crate::observe::former;
+use crate::observe::former_hosts;
 use crate::observe::history::{Deployment, ROLLOUT};
 use crate::observe::hosts::Observed;
-pub(crate) use crate::plan::encryption::Pass;
-pub(crate) use crate::plan::rollout::Extent;
+pub(crate) use crate::planner::encryption::Pass;
+pub(crate) use crate::planner::rollout::Extent;
 use crate::repo::commit::Checkout;
 use crate::repo::description::Description;
 use crate::repo::workspace::Workspace;
 use crate::run::lock::HostLock;
 use crate::run::{Consent, Runner};
+use crate::safety::{CheckedPlan, Waivers};
 use crate::secrets::guard::is_ci;
 use crate::system::images::SavedImages;
 use crate::system::outcome::Failure;
@@ -138,7 +138,7 @@ impl Rollout<'_> {
 
     /// The hosts that are left out, except former ones: no group lacks those.
     pub(crate) fn missing_hosts(&self) -> Vec<String> {
-        let in_use = former::in_use(self.plan);
+        let in_use = former_hosts::in_use(self.plan);
         self.without
             .iter()
             .filter(|host| in_use.contains(host.as_str()))

@@ -1,6 +1,6 @@
 //! `secrets rotate`: gives a running cluster new [`passwords`] or [`certificates`].
 //!
-//! Each round of [the plan](crate::plan::rotation) is a phase for the runner. Between the stages, the store notes how far it has come.
+//! Each round of [the plan](crate::planner::rotation) is a phase for the runner. Between the stages, the store notes how far it has come.
 
 mod certificates;
 mod observe;
@@ -16,15 +16,15 @@ use lurus_spec::plan::{Member, Plan};
 use crate::backend::docker::must_answer;
 use crate::backend::runtime::Ask;
 use crate::backend::shell::Shell;
-use crate::check::CheckedPlan;
-use crate::check::Waivers;
-use crate::observe::missed::must_be_hosts;
-use crate::plan::rotation::certificates::Phase;
+use crate::observe::skipped_hosts::must_be_hosts;
+use crate::planner::rotation::certificates::Phase;
 use crate::repo::commit::Checkout;
 use crate::repo::workspace::Workspace;
 use crate::run::lock::HostLock;
 use crate::run::session::{Simulator, stage_listing};
 use crate::run::{self, Consent, Runner};
+use crate::safety::CheckedPlan;
+use crate::safety::Waivers;
 use crate::secrets::rotation::Store;
 use crate::secrets::{self, Scope, Scratch, guard, hosts, sealed};
 use crate::system::outcome::{Failure, Verdict};

@@ -16,14 +16,14 @@ mod proxies;
 mod regressions;
 mod restores;
 mod rotations;
-mod world;
+mod simulated_cluster;
 
 use lurus_spec::model::Encryption;
 
 use self::commit::{LIGHT, Settings, TEMPLATE};
 use self::explore::{ROLLOUT, explore};
-use self::world::World;
-use crate::plan::rotation::certificates::Phase;
+use self::simulated_cluster::World;
+use crate::planner::rotation::certificates::Phase;
 
 fn edit(from: Settings, to: Settings) {
     explore(&World::deployed(from.commit()), to.commit(), ROLLOUT);

@@ -16,7 +16,7 @@ use lurus_spec::report::nearest;
 pub(crate) use self::checkout::{Ancestry, Checkout, Revision};
 use crate::system::environment;
 use crate::system::outcome::Failure;
-use crate::system::stray::is_stray;
+use crate::system::stray_files::is_stray;
 use crate::system::terminal::count;
 
 /// A commit of the repository that contains a directory.

@@ -2,8 +2,8 @@
 
 use fs_err as fs;
 use lurus_spec::component::Cluster;
-use lurus_spec::record::{Change, NAME, Record, Subject};
 use lurus_spec::report::{Diagnostic, LabelKind, Report};
+use lurus_spec::settings::{Change, NAME, Record, Subject};
 
 use crate::repo::workspace::Workspace;
 

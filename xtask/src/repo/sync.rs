@@ -30,7 +30,7 @@ use std::io;
 use camino::{Utf8Path, Utf8PathBuf};
 use lurus_spec::file_tree::{File, FileTree, TreeError, TreePath};
 
-pub use self::before::{Before, Comparison};
+pub use self::baseline::{Before, Comparison};
 pub use self::compare::{Changes, FileDiff, Kind};
 use self::compare::{OnDisk, compare};
 pub(crate) use self::modes::make_mounts_readable;
@@ -38,8 +38,7 @@ pub use self::replace::Lock;
 use self::replace::Swap;
 use crate::repo::manifest::{self, Manifest};
 
-mod before;
-mod belongings;
+mod baseline;
 mod compare;
 mod digests;
 mod folders;
@@ -47,6 +46,7 @@ mod groups;
 mod modes;
 mod mounted;
 mod replace;
+mod user_files;
 
 /// How to handle the differences between a tree and a directory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -3,7 +3,7 @@
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 
-use crate::check::{Risk, Waivers};
+use crate::safety::{Risk, Waivers};
 use crate::system::terminal::{WARNING, eprint};
 
 #[derive(Args)]

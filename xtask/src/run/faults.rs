@@ -13,10 +13,10 @@ use sample::inventory::{images, minimal};
 
 use crate::backend::runtime;
 use crate::backend::shell::{FUNCTIONS, Shell};
-use crate::check::{State, Waivers, check, healthy};
 use crate::observe::alerts::Alerts;
-use crate::plan::restart::RollingRestart;
+use crate::planner::restart::RollingRestart;
 use crate::run::script::script;
+use crate::safety::{State, Waivers, check, healthy};
 use crate::step::{Reason, Restart, Stage};
 use crate::system::outcome::Failure;
 use crate::system::remote::few;

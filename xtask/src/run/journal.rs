@@ -12,7 +12,7 @@ use super::Phase;
 use crate::backend::shell::Shell;
 use crate::observe::Observer;
 use crate::observe::journal::{Attempt, Journal, Journals, local_folder};
-use crate::plan::procedure::Abandonment;
+use crate::planner::procedure::Abandonment;
 use crate::system::outcome::{Failure, refuse};
 use crate::system::remote::each;
 use crate::system::target::On;

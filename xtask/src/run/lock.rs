@@ -139,7 +139,7 @@ impl<'a> HostLock<'a> {
         }
         let others_answer = (1..self.hosts.len()).contains(&silent.len());
         done.map_err(|failure| match self.has_way_around && others_answer {
-            true => failure.then(&crate::observe::missed::way_around(&silent)),
+            true => failure.then(&crate::observe::skipped_hosts::way_around(&silent)),
             false => failure,
         })
     }

@@ -4,8 +4,8 @@ use camino::Utf8PathBuf;
 use lurus_spec::plan::automation::Values;
 
 use super::Stopped;
-use crate::check::CheckedPlan;
-use crate::plan::procedure::Checkpoint;
+use crate::planner::procedure::Checkpoint;
+use crate::safety::CheckedPlan;
 use crate::step::Stage;
 use crate::system::outcome::Failure;
 

@@ -4,7 +4,7 @@ use std::io::Write as _;
 
 use fs_err::OpenOptions;
 
-use crate::check::CheckedPlan;
+use crate::safety::CheckedPlan;
 use crate::system::outcome::Failure;
 
 /// Appends a line of JSON. It comes before its stage, so that after a kill only the last line is in doubt.

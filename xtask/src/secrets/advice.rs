@@ -2,7 +2,7 @@
 
 use lurus_spec::literal::Name;
 
-pub(super) use crate::plan::rotation::command as stepwise_change;
+pub(super) use crate::planner::rotation::command as stepwise_change;
 
 /// What stands before the target in [`stepwise_change`].
 pub(super) const ON: &str = " --on ";

@@ -246,7 +246,7 @@ mod tests {
     use std::collections::BTreeSet;
     use std::process::Command;
 
-    use super::super::form::random;
+    use super::super::key_format::random;
     use super::*;
 
     const NASTY: &[&str] = &[

@@ -9,7 +9,7 @@ use lurus_spec::Compiled;
 use super::file::{parent, put, read};
 use super::scope::{Scope, target_of};
 use super::store::parse;
-use super::{copies, filled};
+use super::{copies, rendered_files};
 use crate::system::outcome::Failure;
 
 /// Writes the copies in these folders of a cluster, and returns those that changed. Secrets that are held keep the value that each
@@ -51,7 +51,7 @@ pub(super) fn copy(
         if put(&copy, &text)? {
             copies.push(copy);
         }
-        filled::refresh(&folder.join(&inside))?;
+        rendered_files::refresh(&folder.join(&inside))?;
     }
     Ok(copies)
 }

@@ -9,7 +9,7 @@ use fs_err::os::unix::fs::OpenOptionsExt as _;
 use walkdir::WalkDir;
 
 use crate::system::outcome::Failure;
-use crate::system::stray::is_stray;
+use crate::system::stray_files::is_stray;
 
 /// The text of a file; `None` if there is none.
 pub(super) fn read(path: &Utf8Path) -> Result<Option<String>, Failure> {

@@ -21,8 +21,8 @@ use super::migrations::separate;
 use super::scope::{Scope, target_of};
 use super::store::{Old, begun, ended, olds, parse};
 use super::value::judge;
-use super::{copies, earlier, sealed, store};
-use crate::plan::rotation::Change;
+use super::{copies, previous_values, sealed, store};
+use crate::planner::rotation::Change;
 use crate::repo::sync::Lock;
 use crate::repo::workspace::Workspace;
 use crate::system::outcome::Failure;
@@ -73,7 +73,7 @@ impl<'a> Store<'a> {
         }
     }
 
-    /// Puts into the copies which of its [earlier values](earlier) a secret has in the cluster, because a rotation starts from them.
+    /// Puts into the copies which of its [earlier values](previous_values) a secret has in the cluster, because a rotation starts from them.
     /// `digests` has those of the lines of a host, or else of Kubernetes.
     pub(crate) fn learn_running_values(
         &self,
@@ -97,10 +97,10 @@ impl<'a> Store<'a> {
                 running.push((digests(host)?, inside, wanted));
             }
         }
-        let text = earlier::noted(compiled, &folder, text, |name| names.contains(name))?;
+        let text = previous_values::noted(compiled, &folder, text, |name| names.contains(name))?;
         put(&self.store(), &text)?;
         for (digests, inside, wanted) in running {
-            let there = earlier::recognized(&text, &wanted, &digests);
+            let there = previous_values::recognized(&text, &wanted, &digests);
             let values = values.clone().into_iter().chain(there.clone()).collect();
             let is_held = |name: &str| !there.contains_key(name);
             copy(compiled, &folder, &values, |one| one == inside, is_held)?;

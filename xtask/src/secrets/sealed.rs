@@ -19,16 +19,16 @@ mod index;
 mod item;
 mod key;
 mod label;
-mod leaver;
 mod lint;
 mod merge;
+mod offboarding;
 mod readers;
 mod recover;
 mod resolve;
 mod save;
 mod team;
 mod winner;
-mod working;
+mod working_copy;
 
 use lurus_spec::Compiled;
 

@@ -16,7 +16,7 @@ use super::file::put;
 use super::scope::{Scope, target_of};
 use super::store::{self, Found};
 use super::value::{judge, variable};
-use super::{earlier, lines, sealed};
+use super::{multiline, previous_values, sealed};
 use crate::repo::sync::Lock;
 use crate::repo::workspace::Workspace;
 use crate::system::outcome::Failure;
@@ -36,7 +36,7 @@ pub(crate) fn set(workspace: &Workspace, compiled: &Compiled, name: &str) -> Res
     let name = &variable(cluster, &Vec::from_iter(secrets.keys().cloned()), name)?;
     let value = &input()?;
     let found = Found::from([(name.clone(), (value.clone(), 1))]);
-    let mut problems = lines::judge(&found, compiled);
+    let mut problems = multiline::judge(&found, compiled);
     problems.extend(judge(&found, &secrets, &in_urls(compiled)));
     if let Some(why) = problems.first() {
         return Err(Failure::Machine(format!("standard input, {why}")));
@@ -67,10 +67,12 @@ fn input() -> Result<String, Failure> {
         Err(_) => "is not UTF-8: pipe it through `base64 -w 0`, or convert it",
         Ok("") => "is empty: check the command that prints it",
         // Its file gets every byte, also the last line break.
-        Ok(text) if text.contains('\n') => match lines::escaped(&String::from_utf8_lossy(&bytes)) {
-            value if value.len() > LONGEST => "is longer than 64 KiB",
-            value => return Ok(value),
-        },
+        Ok(text) if text.contains('\n') => {
+            match multiline::escaped(&String::from_utf8_lossy(&bytes)) {
+                value if value.len() > LONGEST => "is longer than 64 KiB",
+                value => return Ok(value),
+            }
+        }
         Ok(text) => return Ok(text.to_owned()),
     };
     Err(Failure::Machine(format!(
@@ -118,7 +120,7 @@ fn replace(
     put(&path, &changed)?;
     let values = [(name.to_owned(), value.to_owned())].into();
     let copies = others(compiled, Scope::Deployed, &folder, &values)?.into_iter();
-    earlier::catch_up(compiled, &folder)?;
+    previous_values::catch_up(compiled, &folder)?;
     sealed::save(workspace, compiled, &lock)?;
     let behind = copies.filter(|(_, others)| !others.is_empty());
     Ok(behind

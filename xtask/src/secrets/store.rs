@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 
 use camino::Utf8Path;
 use lurus_spec::literal::{EnvName, Name};
+use lurus_spec::localization::Words;
 use lurus_spec::plan::{Platform as _, Secret};
 use lurus_spec::targets::local::Local;
 use lurus_spec::text_file::{self, Dialect};
-use lurus_spec::words::Words;
 
 use super::advice::ON;
-use super::form::random;
+use super::key_format::random;
 use super::scope::Scope;
 use crate::migrations::rotation_command;
 use crate::system::outcome::Failure;

@@ -3,7 +3,7 @@
 //! Each target has its own CA, so that a key for development is worth nothing in production, and so that replacing
 //! one CA does not affect the others. The key of a CA is never copied.
 
-mod authority;
+mod ca;
 mod fetched;
 mod openssl;
 mod rotation;
@@ -21,16 +21,16 @@ use lurus_spec::plan::{Content, Plan, Platform as _, Tls};
 use lurus_spec::targets::hosts::Hosts;
 use lurus_spec::targets::{TARGETS, Target};
 
-use self::authority::{Authority, CERTIFICATE};
+use self::ca::{Authority, CERTIFICATE};
 use super::certificate::now;
 use super::provided::{FOLDER, make_private, put_readable};
 use super::scope::Scope;
 use crate::repo::workspace::Workspace;
 use crate::system::outcome::Failure;
-use crate::system::stray::is_stray;
+use crate::system::stray_files::is_stray;
 use crate::system::terminal::{WARNING, eprint};
 
-pub(super) use self::authority::NOTE;
+pub(super) use self::ca::NOTE;
 pub(super) use self::fetched::Fetched;
 pub(crate) use self::rotation::Trial;
 pub(super) use self::shared::SharedFiles;
@@ -91,7 +91,7 @@ pub(super) fn is_shared(path: &[&str]) -> bool {
     };
     let is_needed = match inside {
         [CERTIFICATE | rotation::ROTATION]
-        | [store::CURRENT | store::NEXT, CERTIFICATE | authority::KEY] => true,
+        | [store::CURRENT | store::NEXT, CERTIFICATE | ca::KEY] => true,
         [
             store::CURRENT | store::NEXT,
             member,

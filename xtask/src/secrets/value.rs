@@ -8,7 +8,7 @@ use lurus_spec::plan::Secret;
 use lurus_spec::report::nearest;
 
 use super::copies;
-use super::form::has_form;
+use super::key_format::has_form;
 use super::store::Found;
 use crate::system::outcome::Failure;
 use crate::system::terminal::{WARNING, eprint};
@@ -82,7 +82,7 @@ pub(super) fn warn_of_syntax(found: &Found, secrets: &BTreeMap<String, &Secret>,
         if secrets
             .get(name)
             .is_none_or(|secret| secret.given.is_none())
-            || value.starts_with(super::lines::MARK)
+            || value.starts_with(super::multiline::MARK)
         {
             continue;
         }
@@ -117,7 +117,7 @@ pub(super) fn warn_of_syntax(found: &Found, secrets: &BTreeMap<String, &Secret>,
 mod tests {
     use lurus_spec::model::KeyForm;
 
-    use super::super::form::{MADE, random};
+    use super::super::key_format::{MADE, random};
     use super::super::store::parse;
     use super::super::store::tests::secret;
     use super::*;

@@ -36,7 +36,7 @@ macro_rules! actions {
                 match self { $(Self::$name $(($($field),+))? => format! $title,)+ }
             }
 
-            /// What it does to members, in order. The [checker](crate::check) replays these.
+            /// What it does to members, in order. The [checker](crate::safety) replays these.
             pub(crate) fn effects(&self) -> Vec<Effect> {
                 match self { $(Self::$name $(($($field),+))? => $effects,)+ }
             }

@@ -8,7 +8,7 @@ use fs_err as fs;
 use serde_json::json;
 
 use crate::system::outcome::Failure;
-use crate::system::stray::is_stray;
+use crate::system::stray_files::is_stray;
 use crate::system::terminal::eprint;
 
 /// The environment of a build. With an attestation, each build of the same content would get a new image ID.

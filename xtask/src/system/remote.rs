@@ -1,10 +1,10 @@
 //! How commands reach hosts, many of them at the same time, and the reason that a failed one gives.
 
-mod ask;
 mod command;
 #[cfg(test)]
 mod login_tests;
 pub(crate) mod process;
+mod query;
 
 use std::process::Command;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -14,8 +14,8 @@ use lurus_spec::plan::Plan;
 use lurus_spec::targets::hosts::{Hosts, quoted};
 use lurus_spec::targets::k3s::K3s;
 
-pub(crate) use self::ask::{ask, ask_with_code};
 pub(crate) use self::command::Root;
+pub(crate) use self::query::{ask, ask_with_code};
 use crate::migrations::SHARED_KUBECONFIG;
 use crate::system::threads;
 

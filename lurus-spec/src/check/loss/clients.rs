@@ -6,8 +6,8 @@ use super::timed_claims;
 use crate::check::address_lists::unexpected_lists;
 use crate::component::{Component, Declarations, EndpointRef, Group, Site, Way, name_of};
 use crate::literal::Name;
+use crate::localization::Words;
 use crate::product::rules::failover::pause_of;
-use crate::words::Words;
 
 /// A client that has to notice a silent server itself, because no proxy closes its connections.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]

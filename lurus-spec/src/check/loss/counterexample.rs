@@ -10,9 +10,9 @@ use crate::component::{
     Declaration, Group, HttpRoute, More, Value, View, at_each, name_of, ticked,
 };
 use crate::literal::Name;
+use crate::localization::Language;
 use crate::model::{FailureDomain, Host, Loss, Setting};
 use crate::report::{Diagnostic, Origin};
-use crate::words::Language;
 
 /// The finding that a component's own conditions break within a claim.
 pub(super) fn stopped<'a>(

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::topology::{Condition, Domain, Topology};
 use crate::component::{Declarations, HttpRoute, HttpSite, Site, name_of};
 use crate::literal::{DomainName, Name};
+use crate::localization::listed;
 use crate::model::Loss;
-use crate::words::listed;
 
 /// One claim, for one domain name of an edge.
 pub(crate) struct SiteClaim<'a> {

@@ -4,8 +4,8 @@ use super::left;
 use super::topology::{Condition, Domain, Topology};
 use crate::component::Checked;
 use crate::literal::Name;
+use crate::localization::Words;
 use crate::model::FailureDomain;
-use crate::words::Words;
 
 /// The failures that each component of a checked cluster survives, by component.
 pub fn survival_table(checked: &Checked<'_>) -> Vec<SurvivalRow> {

@@ -21,10 +21,10 @@ use crate::component::{
     entrances, name_of,
 };
 use crate::literal::Name;
+use crate::localization::Words;
 use crate::model::{FailureDomain, Inventory};
 use crate::plan::RoleHolder;
 use crate::product::rules::failover::promotions_of;
-use crate::words::Words;
 
 /// The host of every counted member, and the needs between components.
 #[derive(Debug)]

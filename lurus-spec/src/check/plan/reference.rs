@@ -6,9 +6,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::check::plan::{broken, by_name, origin};
 use crate::component::{Check, Part, Rule, did_you_mean, ticked};
 use crate::literal::{Name, SecretName};
+use crate::localization::listed;
 use crate::plan::{Kind, Member, Plan, Symbol, Text, Whose, Workload, holes_of_tree, missing};
 use crate::report::{Diagnostic, Report};
-use crate::words::listed;
 
 pub(super) const SECRETS: Rule = Rule {
     code: "L0406",
@@ -105,7 +105,7 @@ fn secrets(plan: &Plan, report: &mut Report) {
                 ),
                 false => format!(
                     "remove it, or write a registry that images come from: {}",
-                    crate::words::listed(&registries)
+                    crate::localization::listed(&registries)
                 ),
             };
             report.push(

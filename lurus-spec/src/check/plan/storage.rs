@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::check::plan::{broken, origin};
 use crate::check::shared;
-use crate::component::pushed::has_pushed_images;
+use crate::component::pushed_images::has_pushed_images;
 use crate::component::{Check, Rule, at_each};
 use crate::literal::AbsPath;
 use crate::plan::{Plan, Workload};

@@ -1,10 +1,10 @@
 //! Checks that the description accepts the settings that its targets do not support.
 
 use crate::component::{Check, Rule, at_each};
+use crate::localization::listed;
 use crate::model::{Omitted, lacking};
 use crate::plan::{Plan, Unsupported};
 use crate::report::Report;
-use crate::words::listed;
 
 pub(super) const UNMET: Rule = Rule {
     code: "L0920",

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::check::recovery::{Backup, backups};
 use crate::component::{Checked, Component, Data, Promise, name_of};
 use crate::literal::{Duration, Name};
+use crate::localization::Words;
 use crate::model::HostRef;
-use crate::words::Words;
 
 /// What can be restored after data was lost, and what cannot. It is empty if the cluster keeps no backups.
 #[derive(Clone, Debug, Default)]

@@ -1,7 +1,7 @@
 //! Which alerts exist, and how soon they fire.
 
 use super::Deployed;
-use crate::component::observe::{WrittenKind, WrittenRules};
+use crate::component::monitoring::{WrittenKind, WrittenRules};
 use crate::guarantees::{CLUSTER, Fact, Kind, Verb, Writer};
 use crate::literal::Duration;
 

@@ -9,9 +9,9 @@ use crate::check::loss::{
 use crate::check::recovery::is_lost_with;
 use crate::component::Checked;
 use crate::guarantees::{CLUSTER, Fact, Kind, OUTAGE, Verb, Writer};
+use crate::localization::listed;
 use crate::model::{Loss, Recovery};
 use crate::product::rules::failover::pause_of;
-use crate::words::listed;
 
 /// Above this, only claims count: going from ten instances to nine is no news.
 const MOST_FAILURES: usize = 2;

@@ -1,9 +1,9 @@
 //! Derives the guarantees of a cluster from its checked plans. What only a product knows comes from the details of a plan.
 
 mod alerting;
+mod connectivity;
 mod failures;
 mod privilege;
-mod reach;
 mod sites;
 mod warnings;
 
@@ -18,8 +18,8 @@ use crate::guarantees::{CLUSTER, Fact, Guarantees, Kind, NAME, Writer};
 use crate::literal::Name;
 use crate::plan::{Plan, Workload};
 use crate::product::BUILT_IN;
-use crate::record::Record;
 use crate::report::Report;
+use crate::settings::Record;
 
 /// A component in the first production plan that has it.
 struct Deployed<'a> {
@@ -62,7 +62,7 @@ pub(super) fn derive(
     });
     let all: Vec<Deployed<'_>> = deployed.collect();
     let mut facts = of_products(plans);
-    reach::of_cluster(checked.cluster, &mut facts);
+    connectivity::of_cluster(checked.cluster, &mut facts);
     if let Some(size) = checked.cluster.journal_size() {
         let text = format!("journal size >= {size}");
         Writer::new(&mut facts, CLUSTER, Kind::Durability).ensures(&text);
@@ -72,7 +72,7 @@ pub(super) fn derive(
     privilege::of_keys(checked.cluster, &mut facts);
     let is_monitored = all.iter().any(|one| one.component.collects());
     for one in &all {
-        reach::add(one, &all, &mut facts);
+        connectivity::add(one, &all, &mut facts);
         sites::add(one, &all, &mut facts);
         privilege::add(one, &mut facts);
         failures::recovery(checked, one, &mut facts);

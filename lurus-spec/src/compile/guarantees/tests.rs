@@ -8,7 +8,7 @@ use crate::guarantees::Guarantees;
 use crate::model::RuleFile;
 use crate::plan::checked;
 use crate::prelude::*;
-use crate::record::Record;
+use crate::settings::Record;
 use crate::targets::hosts::Hosts;
 
 /// Each edit, with a part of a weakening that it causes, and whether undoing it is harmless.

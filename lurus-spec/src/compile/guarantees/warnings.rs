@@ -8,9 +8,9 @@ use crate::component::Cluster;
 use crate::guarantees::warning::{ACCEPTED, STATED};
 use crate::guarantees::{CLUSTER, Fact, Kind, Verb, Writer};
 use crate::literal::Name;
-use crate::record::Record;
-use crate::record::places::Places;
 use crate::report::{Code, Diagnostic, Report};
+use crate::settings::Record;
+use crate::settings::locations::Places;
 
 pub(super) fn add_rules(cluster: &Cluster, facts: &mut Vec<Fact>) {
     let mut own = Writer::new(facts, CLUSTER, Kind::Warning);

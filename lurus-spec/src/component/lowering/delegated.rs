@@ -1,7 +1,7 @@
 //! What a platform that places members does for applications and edges.
 
 use crate::component::Lowering;
-use crate::component::observe::Observed;
+use crate::component::monitoring::Observed;
 use crate::literal::Name;
 use crate::plan::{Delegated, Role, RoleHolder};
 

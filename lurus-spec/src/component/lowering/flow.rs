@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::address::port_for;
 use super::{Entry, resolve};
-use crate::component::observe::Observed;
+use crate::component::monitoring::Observed;
 use crate::component::{Call, Declarations, Group, Lowering, Speaks, Way, entrances};
 use crate::literal::{Cidr, Name};
 use crate::model::HostRef;

@@ -78,7 +78,7 @@ fn an_optional_value_connects_and_delays_no_start() {
         row.expect("a row of what it survives")
     };
     insta::assert_snapshot!(row(file(&optional, "book/layout.md")), @"| web | one instance: 1 of 3; keeps running without cache, haproxy, logs, nats, other, pg, redis | 2 | 2 | hosts node-1, node-2 and node-3 (one instance: none of 3 left, 1 needed) |");
-    let chinese = optional.book(crate::words::Language::Chinese);
+    let chinese = optional.book(crate::localization::Language::Chinese);
     insta::assert_snapshot!(row(file(&chinese, "book/layout.md")), @"| web | 任意一个实例：3 个中至少 1 个；失去 cache、haproxy、logs、nats、other、pg、redis 时继续服务 | 2 | 2 | 主机 node-1、node-2、node-3 故障（任意一个实例：3 个中剩 0 个，需要 1 个） |");
 }
 

@@ -6,8 +6,8 @@
 use std::fmt;
 
 use crate::literal::{LiteralError, Url, literal};
+use crate::localization::Words;
 use crate::model::leaves::{Leaves, Nested};
-use crate::words::Words;
 use crate::yaml::{Node, map};
 
 literal! {

@@ -5,7 +5,7 @@ use hmac_sha256::Hash;
 use super::Alertmanager;
 use super::chat::Chat;
 use super::receiver::Channel;
-use crate::component::observe::Severity;
+use crate::component::monitoring::Severity;
 use crate::guarantees::{CLUSTER, Kind};
 use crate::plan::Details;
 

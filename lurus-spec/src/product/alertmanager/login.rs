@@ -6,11 +6,11 @@ use std::collections::BTreeSet;
 
 use crate::component::{Check, Lowering, Rule, SecretDeclaration, View, is_since};
 use crate::literal::{Duration, Name, SecretName};
+use crate::localization::Words;
 use crate::model::Meta;
 use crate::plan::{Body, ConfigFile, Cost, Handshake, Health, Rotation, RotationStep, Symbol, Tls};
 use crate::product::alertmanager::{Alertmanager, CLUSTER, WEB};
 use crate::report::Report;
-use crate::words::Words;
 use crate::yaml::{map, seq};
 
 pub(super) const SCRIPT: &str = "/etc/alertmanager/login.sh";

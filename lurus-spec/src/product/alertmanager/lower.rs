@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 
 use crate::component::Lowering;
-use crate::component::observe::Severity;
+use crate::component::monitoring::Severity;
 use crate::literal::{Duration, EnvName, Size};
+use crate::localization::Words;
 use crate::plan::{
     Body, ConfigDir, ConfigFile, Cost, MembershipContract, Resources, Stop, Symbol, Text, Transfer,
     Volume, Workload, checked,
@@ -14,7 +15,6 @@ use crate::product::alertmanager::receiver::{Channel, Receiver, ReceiverSecret};
 use crate::product::alertmanager::{
     Alertmanager, CLUSTER, HEARTBEAT, MEMORY, NOBODY, WEB, answers, login,
 };
-use crate::words::Words;
 use crate::yaml::{Node, map, seq};
 
 /// The folder of the secret files, kept in memory. It is the only folder of the image that every user may write to.

@@ -9,22 +9,22 @@ mod guarantees;
 mod inhibition;
 mod login;
 mod lower;
-mod observe;
+mod monitoring;
 mod operations;
 mod receiver;
 
 #[cfg(test)]
 mod tests;
 
-use crate::component::observe::Severity;
+use crate::component::monitoring::Severity;
 use crate::component::{
     Call, Component, Data, Declaration, Endpoint, EndpointRef, Group, Lowering, Need, Reach,
     SecretDeclaration, Site, Survival, place,
 };
 use crate::literal::{Duration, Port, Size};
+use crate::localization::Words;
 use crate::model::{Meta, Refused, Setting};
 use crate::plan::{Ask, ClientAccess, Details, Probe, Procedure, Rotation, Workload};
-use crate::words::Words;
 
 pub use chat::CompanyId;
 pub(crate) use check::RULES;
@@ -143,16 +143,16 @@ impl Component for Alertmanager {
         });
         let (mut secrets, given): (Vec<_>, _) = secrets.unzip();
         secrets.push(login::declaration(meta));
-        let mut rules = observe::rules(name, members.members.len());
+        let mut rules = monitoring::rules(name, members.members.len());
         if self.has_heartbeat() {
-            rules = rules.alert(observe::heartbeat());
+            rules = rules.alert(monitoring::heartbeat());
         }
         Declaration {
             image: Some("alertmanager"),
             endpoints: vec![Endpoint::new(WEB, "http", name.clone(), WEB, Reach::Each)],
-            metrics: vec![observe::metrics(name)],
+            metrics: vec![monitoring::metrics(name)],
             rule_groups: vec![rules],
-            dashboards: vec![observe::dashboard(name)],
+            dashboards: vec![monitoring::dashboard(name)],
             survival: vec![Survival::any(what, members.member_names())],
             groups: vec![members],
             needs: needs.collect(),

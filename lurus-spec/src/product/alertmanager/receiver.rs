@@ -2,9 +2,10 @@
 
 use std::fmt;
 
-use crate::component::observe::Severity;
+use crate::component::monitoring::Severity;
 use crate::component::{EndpointRef, FreeText, TextPlace, Whereabouts};
 use crate::literal::{DomainName, Input, Literal, LiteralError, Name, Port, Url, literal};
+use crate::localization::Words;
 use crate::model::leaves::{Leaves, Nested};
 use crate::model::{Refused, Setting, accept_meant, set_once};
 use crate::plan::checked;
@@ -12,7 +13,6 @@ use crate::product::alertmanager::Alertmanager;
 use crate::product::alertmanager::chat::{Chat, CompanyId};
 use crate::product::common::secrets::digest::without_tokens;
 use crate::report::Origin;
-use crate::words::Words;
 
 literal! {
     /// An email address: at most 64 letters, digits and `.`, `_`, `+`, `-`, then `@` and a domain.
@@ -80,7 +80,7 @@ impl Alertmanager {
 ///
 /// ```
 /// use lurus_spec::product::alertmanager::Receiver;
-/// use lurus_spec::component::observe::Severity;
+/// use lurus_spec::component::monitoring::Severity;
 ///
 /// // The address of the hook is the secret `<alertmanager>-oncall-hook`.
 /// let oncall = Receiver::slack("oncall").from(Severity::Critical);

@@ -1,13 +1,13 @@
 //! Tests of Alertmanager.
 
 use crate::component::Cluster;
-use crate::component::observe::Severity;
+use crate::component::monitoring::Severity;
 use crate::fixture::{
     DATA, NODES, Web, book, cluster, codes, errors, file, on_one_engine, plan, started, with_images,
 };
 use crate::model::{HostRef, OptionCost};
 use crate::product::alertmanager::{Address, Alertmanager, Receiver};
-use crate::record::Record;
+use crate::settings::Record;
 
 fn with(receivers: impl IntoIterator<Item = Receiver>) -> Cluster {
     telling(cluster(), receivers)

@@ -4,11 +4,11 @@
 
 use crate::component::{Lowering, Means};
 use crate::literal::Name;
+use crate::localization::Words;
 use crate::markdown::Markdown;
 use crate::plan::{Comparison, Rotation, RotationStep};
 use crate::product::backups::operations::program;
 use crate::product::backups::{Backups, Offsite};
-use crate::words::Words;
 
 pub(super) fn comparisons(backups: &Backups, lowering: &Lowering<'_>) -> Vec<Comparison> {
     let mut comparisons = vec![Comparison {

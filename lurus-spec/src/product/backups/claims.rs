@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::component::observe::{Alert, RuleGroup, Severity};
+use crate::component::monitoring::{Alert, RuleGroup, Severity};
 use crate::component::{Check, Means, Promise, Rule, Site, View, ticked};
 use crate::literal::{Duration, Name, Size};
 use crate::model::Recovery;

@@ -6,6 +6,7 @@ use serde::Serialize;
 
 use crate::component::{Archived, Copier, Means};
 use crate::literal::{Duration, Name};
+use crate::localization::Words;
 use crate::plan::{Body, ConfigFile, Cost, KeyCost, Symbol};
 use crate::product::backups::common::{Common, days};
 use crate::product::backups::offsite::Offsite;
@@ -14,7 +15,6 @@ use crate::product::backups::{Bucket, METRICS, Store};
 use crate::product::postgres::archive::{self, ARCHIVE};
 use crate::product::postgres::sizes_of;
 use crate::template;
-use crate::words::Words;
 use crate::yaml::{Node, map, seq};
 
 /// Values for `repository.conf.hbs`.

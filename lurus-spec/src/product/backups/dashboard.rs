@@ -1,6 +1,6 @@
 //! The dashboard of backups: how old, how large and how fast they are.
 
-use crate::component::observe::{Dashboard, Panel, Unit};
+use crate::component::monitoring::{Dashboard, Panel, Unit};
 use crate::literal::Name;
 
 pub(super) fn dashboard(name: &Name) -> Dashboard {

@@ -9,14 +9,14 @@ use crate::component::{
     SecretDeclaration, Site, Survival, Value, place_on,
 };
 use crate::literal::{Name, Port, Size};
+use crate::localization::Words;
 use crate::plan::PortName;
 use crate::product::backups::{
-    Backups, Bucket, IMAGE, MEMORY, METRICS, Offsite, Store, base_of, observe, volumes,
+    Backups, Bucket, IMAGE, MEMORY, METRICS, Offsite, Store, base_of, monitoring, volumes,
 };
 use crate::product::common::probe;
 use crate::product::postgres::archive::{self, ARCHIVE};
 use crate::report::Origin;
-use crate::words::Words;
 
 pub(super) fn declare(backups: &Backups, site: &Site<'_>) -> Declaration {
     let meta = &backups.meta;
@@ -83,7 +83,7 @@ pub(super) fn declare(backups: &Backups, site: &Site<'_>) -> Declaration {
         ..Declaration::default()
     };
     let names: Vec<Name> = stores.iter().map(|store| store.name.clone()).collect();
-    observe::declare(backups, site, &mut declaration, &names);
+    monitoring::declare(backups, site, &mut declaration, &names);
     volumes::declare(backups, site, &stores, &mut declaration);
     if let Some(offsite) = Offsite::of(backups, site) {
         offsite.declare(site, &mut declaration);

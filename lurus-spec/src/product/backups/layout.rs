@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 
 use crate::component::{Archived, Client, Endpoint, EndpointRef, Lowering, Means, Promise};
 use crate::literal::{AbsPath, EnvName, HostName, Name, Size};
+use crate::localization::Words;
 use crate::markdown::Markdown;
 use crate::plan::{Member, RoleHolder};
 use crate::product::backups::{Backups, Store, volumes};
 use crate::product::postgres::{PRIMARY, REST};
-use crate::words::Words;
 
 pub(super) struct Layout<'a> {
     pub(super) folder: &'a Name,

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use crate::component::{Copier, Lowering, Means};
 use crate::literal::{Duration, EnvName, Name, Size};
+use crate::localization::Words;
 use crate::plan::{
     ConfigDir, Cost, Health, Internal, Kind, Resources, Schedule, SharedVolume, Symbol, Text,
     Volume, Workload, checked,
@@ -18,7 +19,6 @@ use crate::product::postgres::archive::link_variables;
 use crate::product::postgres::{
     Base, POSTGRES, ProgramImages, of_backups, without_anonymous_volume,
 };
-use crate::words::Words;
 
 /// The program in the volume, where the repository puts its files when it starts: each task would need a copy of all of them.
 pub(super) const PROGRAM_OF_TASKS: &str = "/var/lib/postgresql/data/program/backups.py";

@@ -21,7 +21,7 @@ mod declare;
 mod guarantees;
 mod layout;
 mod lower;
-mod observe;
+mod monitoring;
 mod offsite;
 mod operations;
 mod program;
@@ -38,6 +38,7 @@ use crate::component::{
     Component, Copied, Data, Declaration, Files, Lowering, Means, Promise, Site,
 };
 use crate::literal::{Duration, LiteralError, Name, Port, Size, literal};
+use crate::localization::Words;
 use crate::model::{
     ChangeCost, ChangeCosts, ComponentRef, Described as _, HostRef, Inventory, Meta, OptionCost,
     Refused, Setting,
@@ -47,7 +48,6 @@ use crate::plan::{
 };
 use crate::product::postgres::{Base, CITUS, Citus, POSTGRES};
 use crate::report::Origin;
-use crate::words::Words;
 
 use offsite::Offsite;
 

@@ -14,6 +14,7 @@ use serde_json::{Value, json};
 
 use crate::component::{Call, Declaration, Group, Lowering, More, SecretDeclaration, Site};
 use crate::literal::{Duration, Name, Size};
+use crate::localization::Words;
 use crate::plan::automation::Preflight;
 use crate::plan::{
     Comparison, ConfigDir, Details, Internal, Procedure, Rotation, RotationStep, Symbol, Text,
@@ -25,7 +26,6 @@ use crate::product::backups::program::is_program;
 use crate::product::backups::{Backups, Bucket};
 use crate::product::postgres::POSTGRES;
 use crate::product::postgres::archive::link_variables;
-use crate::words::Words;
 use crate::yaml::{Node, map};
 
 /// How long an archived WAL segment may take to reach the bucket.

@@ -2,8 +2,8 @@
 //!
 //! Journals on hosts record the ID of each step. Keep an ID for as long as its step does the same; a title may change.
 
-mod acts;
-mod parts;
+mod actions;
+mod partial;
 mod postgres;
 mod site;
 mod snapshot;
@@ -11,13 +11,13 @@ mod snapshot;
 mod tests;
 mod text;
 
-use self::acts::{BACKUPS, Line, manual, run};
+use self::actions::{BACKUPS, Line, manual, run};
 use super::layout::{Layout, StoreLayout};
 use crate::component::Client;
 use crate::literal::Name;
+use crate::localization::Words;
 use crate::plan::automation::{AutomatedStep, Automation, Effect};
 use crate::plan::{Instruction, Procedure, ProcedureKind};
-use crate::words::Words;
 
 pub(super) use self::site::site_lost;
 
@@ -38,7 +38,7 @@ pub(super) fn of_stores(layout: &Layout<'_>) -> Vec<Restore> {
         }
         // Each of several groups has only a part of a table.
         if let [group] = &store.groups[..] {
-            all.extend(parts::restores(layout, store, group));
+            all.extend(partial::restores(layout, store, group));
         }
         all.push(postgres::all_wrong(layout, store));
     }
@@ -97,7 +97,7 @@ impl StoreLayout<'_> {
             Effect::Healthy,
             format!("{} is healthy", self.name),
         )
-        .with(self.members.iter().map(acts::logs))
+        .with(self.members.iter().map(actions::logs))
     }
 
     /// A process that has seen the newer data must not write to the restored data.
@@ -116,28 +116,28 @@ impl StoreLayout<'_> {
 
     fn new_backup(&self) -> AutomatedStep {
         self.step("new-backup", Effect::Change, "make a new backup")
-            .with([acts::repeat(&self.backup)])
+            .with([actions::repeat(&self.backup)])
     }
 
     fn run_setup_tasks(&self) -> Vec<Line> {
         let tasks = self.tasks.iter();
         tasks
-            .flat_map(|task| [acts::start(task), acts::repeat(task)])
+            .flat_map(|task| [actions::start(task), actions::repeat(task)])
             .collect()
     }
 }
 
 fn stop_client(client: &Client<'_>) -> Line {
     match client.is_scheduled {
-        true => acts::pause(client.name),
-        false => acts::stop(client.name),
+        true => actions::pause(client.name),
+        false => actions::stop(client.name),
     }
 }
 
 fn start_client(client: &Client<'_>) -> Line {
     match client.is_scheduled {
-        true => acts::resume(client.name),
-        false => acts::start(client.name),
+        true => actions::resume(client.name),
+        false => actions::start(client.name),
     }
 }
 

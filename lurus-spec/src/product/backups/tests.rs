@@ -1,6 +1,6 @@
 //! Tests of backups.
 
-mod shelf;
+mod custom_store;
 
 use std::collections::BTreeSet;
 
@@ -20,11 +20,11 @@ use crate::product::etcd::Etcd;
 use crate::product::haproxy::HaProxy;
 use crate::product::postgres::{Citus, Patroni, Streaming};
 use crate::product::redis::{Eviction, Redis};
-use crate::record::Record;
+use crate::settings::Record;
 use crate::targets::TARGETS;
 use crate::template::check_against;
 
-use shelf::Shelf;
+use custom_store::Shelf;
 
 pub(super) const WITH: &str = "ghcr.io/lurus/patroni:4.1.6-pg16-backrest2.60.1";
 

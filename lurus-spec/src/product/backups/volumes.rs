@@ -8,13 +8,13 @@ use crate::component::{
     SecretDeclaration, Site, Transport, Value, place_beside,
 };
 use crate::literal::{Name, SecretName, Size};
+use crate::localization::Words;
 use crate::plan::{
     Body, ConfigDir, ConfigFile, Cost, Resources, SharedVolume, Symbol, Text, Workload, checked,
 };
 use crate::product::backups::common::Common;
 use crate::product::backups::{Backups, Store};
 use crate::product::postgres::{POSTGRES, archive};
-use crate::words::Words;
 
 const PROGRAM: &str = include_str!("files/volumes.py");
 const PORT: &str = "files";

@@ -6,7 +6,8 @@ use serde::Serialize;
 
 use crate::component::{Lowering, Reached, is_since};
 use crate::literal::{DomainName, Duration, Size};
-use crate::plan::spelling::{self, Refusal};
+use crate::localization::Words;
+use crate::plan::ambiguous_paths::{self, Refusal};
 use crate::plan::{
     Body, ConfigDir, ConfigFile, Cost, DeniedPath, Health, Internal, PlatformService, Resources,
     Stop, Symbol, Text, Volume, Workload, checked,
@@ -18,7 +19,6 @@ use crate::product::caddy::{
 use crate::product::common::http::balancer::{self, HEALTHY, local_readiness, low_ports, time};
 use crate::product::nginx::Route;
 use crate::template;
-use crate::words::Words;
 
 /// The values of `Caddyfile.hbs`.
 #[derive(Debug, Default, Serialize)]
@@ -299,7 +299,7 @@ fn configuration(caddy: &Caddy, lowering: &Lowering<'_>) -> Configuration {
         default_name: default_name.unwrap_or_default(),
         redirects: redirects.collect(),
         denied: DeniedPath::pattern(&denied),
-        dot_segments: spelling::dot_segments(),
+        dot_segments: ambiguous_paths::dot_segments(),
         misspelled: requests::refusals(caddy, &denied),
         admin: ADMIN,
         bind: Symbol::OwnBind.token(),

@@ -7,7 +7,7 @@
 mod check;
 mod edge;
 mod lower;
-mod observe;
+mod monitoring;
 mod operations;
 mod private_name;
 mod requests;
@@ -20,6 +20,7 @@ use crate::component::{
     HttpSite, Lowering, Reach, Survival, Whereabouts, place,
 };
 use crate::literal::{DomainName, Duration, Input, IpNetwork, Port, Size};
+use crate::localization::Words;
 use crate::model::{Meta, Refused, Setting};
 use crate::plan::{Access, Details, Ingress, Outside, PlatformService, Procedure, Workload};
 use crate::product::caddy::edge::Redirect;
@@ -28,7 +29,6 @@ use crate::product::common::http::edge::AccessOptions;
 use crate::product::common::probe;
 use crate::product::nginx::Route;
 use crate::report::Origin;
-use crate::words::Words;
 
 pub(crate) use check::RULES;
 
@@ -267,9 +267,9 @@ impl Component for Caddy {
             }],
             needs: balancer::needs(name, self.routes()),
             groups: vec![instances],
-            metrics: vec![observe::metrics(name)],
-            rule_groups: vec![observe::rules(name)],
-            dashboards: vec![observe::dashboard(name)],
+            metrics: vec![monitoring::metrics(name)],
+            rule_groups: vec![monitoring::rules(name)],
+            dashboards: vec![monitoring::dashboard(name)],
             survival: vec![survival],
             ingress: ingress.collect(),
             edge_options: EdgeOptions {

@@ -3,8 +3,8 @@
 use serde::Serialize;
 
 use crate::plan::DeniedPath;
+use crate::plan::ambiguous_paths::{Refusal, Spellings};
 use crate::plan::forwarding::{DROPPED, OF_PROXIES};
-use crate::plan::spelling::{Refusal, Spellings};
 use crate::product::caddy::Caddy;
 
 /// The request headers that a site block removes.

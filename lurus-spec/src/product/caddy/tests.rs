@@ -5,7 +5,7 @@ use crate::fixture::{
     APP, NODES, Web, WebRef, cluster, codes, file, on_one_engine, plan, with_host, with_images,
 };
 use crate::model::Certificate;
-use crate::plan::spelling::Refusal;
+use crate::plan::ambiguous_paths::Refusal;
 use crate::plan::{Flow, checked};
 use crate::product::caddy::Caddy;
 use crate::product::caddy::lower::{Configuration, Handler, Redirection, Site, Snippet};

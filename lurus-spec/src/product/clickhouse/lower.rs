@@ -6,6 +6,7 @@ use serde::Serialize;
 
 use crate::component::Lowering;
 use crate::literal::{Duration, EnvName, Size};
+use crate::localization::Words;
 use crate::model::Encryption;
 use crate::plan::{
     Body, ClientAccess, ConfigDir, ConfigFile, Cost, CpuFeatures, Health, Kind, Resources, Stop,
@@ -17,7 +18,6 @@ use crate::product::clickhouse::{
 };
 use crate::product::common::probe;
 use crate::template;
-use crate::words::Words;
 use crate::yaml::{Node, map};
 
 /// The values of `config.xml.hbs`.
@@ -98,7 +98,7 @@ const X86_64_V3: CpuFeatures = CpuFeatures {
 pub(super) fn lower(clickhouse: &ClickHouse, lowering: &Lowering<'_>) -> Vec<Workload> {
     let mut server = server(clickhouse, lowering);
     server.cpu = (server.image.version()[..] >= NEEDS_AVX2[..]).then_some(X86_64_V3);
-    server.status = Some(super::vitals::status(&server.name, lowering));
+    server.status = Some(super::health::status(&server.name, lowering));
     vec![server, schema(clickhouse, lowering)]
 }
 

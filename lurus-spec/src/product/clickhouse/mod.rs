@@ -5,14 +5,14 @@
 //! Servers on several hosts would not share their logs, so only one host is allowed.
 //! If a cluster claims to survive the loss of a host, it has to exclude the logs: `Loss::of(1).hosts().except(&logs)`.
 
+mod backup;
 mod check;
-mod copies;
 mod database;
+mod health;
 mod lower;
-mod observe;
+mod monitoring;
 mod operations;
 mod rotation;
-mod vitals;
 
 #[cfg(test)]
 mod tests;
@@ -26,12 +26,12 @@ use crate::component::{
 };
 use crate::guarantees::Kind;
 use crate::literal::{Duration, Input, Name, Port, Size};
+use crate::localization::Words;
 use crate::model::{ChangeCosts, Described, Encryption, Inventory, Meta, Setting, Upgrade};
 use crate::plan::{ClientAccess, Details, Encrypted, Procedure, Rotation, Workload, sorted};
 use crate::product::common::sizing::{HostShare, Smallest};
 use crate::product::common::{connected_to, never_back, probe};
 use crate::report::Origin;
-use crate::words::Words;
 
 pub(crate) use check::RULES;
 pub use database::{ClickHouseDatabase, ClickHouseOwner};
@@ -315,7 +315,7 @@ impl Component for ClickHouse {
             image: Some("clickhouse"),
             endpoints: [writer, endpoint(READER, "reader-password")]
                 .into_iter()
-                .chain(copies::endpoint(self, site))
+                .chain(backup::endpoint(self, site))
                 .chain([http])
                 .collect(),
             needs: vec![Need {
@@ -324,9 +324,9 @@ impl Component for ClickHouse {
                 origin: meta.name.origin.clone(),
             }],
             groups: vec![server, task],
-            metrics: vec![observe::metrics(name)],
-            rule_groups: vec![vitals::with_alert(observe::rules(name), site)],
-            dashboards: vec![observe::dashboard(name)],
+            metrics: vec![monitoring::metrics(name)],
+            rule_groups: vec![health::with_alert(monitoring::rules(name), site)],
+            dashboards: vec![monitoring::dashboard(name)],
             secrets: [
                 secret(
                     "admin-password",
@@ -383,7 +383,7 @@ impl Component for ClickHouse {
     }
 
     fn data(&self, site: &Site<'_>) -> Option<Data> {
-        Some(copies::data(self, site))
+        Some(backup::data(self, site))
     }
 
     fn lower(&self, lowering: &Lowering<'_>) -> Vec<Workload> {
@@ -400,7 +400,7 @@ impl Component for ClickHouse {
         }
         details
             .probes
-            .extend(vitals::probes(&self.meta.name.value, lowering));
+            .extend(health::probes(&self.meta.name.value, lowering));
     }
 
     fn operations(&self, lowering: &Lowering<'_>) -> Vec<Procedure> {

@@ -1,9 +1,9 @@
 //! Rotates the ClickHouse passwords. There is one server, and it knows one password for each user.
 
 use crate::component::Lowering;
+use crate::localization::Words;
 use crate::plan::{Rotation, RotationStep};
 use crate::product::clickhouse::ClickHouse;
-use crate::words::Words;
 
 pub(super) fn rotations(clickhouse: &ClickHouse, lowering: &Lowering<'_>) -> Vec<Rotation> {
     let servers = lowering.members(&clickhouse.meta.name.value).iter();

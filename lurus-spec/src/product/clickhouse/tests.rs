@@ -3,6 +3,7 @@
 use crate::component::{Cluster, View};
 use crate::fixture::{NODES, cluster, codes, file, plan};
 use crate::literal::{Name, SecretName};
+use crate::localization::Language;
 use crate::model::{Described as _, Encryption, ImageRef, Loss};
 use crate::plan::{ProcedureKind, checked};
 use crate::product::backups::Backups;
@@ -10,7 +11,6 @@ use crate::product::clickhouse::ClickHouse;
 use crate::product::clickhouse::lower::{Schema, configuration, users};
 use crate::product::service::Service;
 use crate::template::check_against;
-use crate::words::Language;
 
 fn with(clickhouse: ClickHouse) -> Cluster {
     let mut cluster = cluster();

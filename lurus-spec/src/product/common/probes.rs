@@ -6,7 +6,7 @@ mod tests;
 use std::collections::BTreeSet;
 
 use crate::component::Lowering;
-use crate::component::observe::{Alert, Severity};
+use crate::component::monitoring::{Alert, Severity};
 use crate::literal::{Duration, Name};
 use crate::plan::{ClientProbe, Text};
 

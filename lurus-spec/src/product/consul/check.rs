@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::component::{Check, Rule, View, name_of, ticked};
 use crate::literal::Name;
+use crate::localization::listed;
 use crate::model::HostRef;
 use crate::product::consul::Consul;
 use crate::report::Report;
-use crate::words::listed;
 
 /// The rules of this product, by code.
 pub(crate) const RULES: &[Rule] = &[REGISTERED];

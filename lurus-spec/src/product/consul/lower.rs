@@ -4,15 +4,15 @@ use std::collections::BTreeMap;
 
 use crate::component::{Lowering, Reach, is_since};
 use crate::literal::{AbsPath, Duration, HostName, Name, Size};
+use crate::localization::Words;
 use crate::model::Encryption;
 use crate::plan::{
     Ask, Body, ClientAccess, ConfigDir, ConfigFile, Cost, Health, Member, PortName, Probe,
     Resources, Steps, Stop, Symbol, Tls, Volume, Workload, checked,
 };
 use crate::product::consul::{
-    AGENT_MEMORY, Consul, GOSSIP, HTTP, MEMORY, api, membership, operations, vitals,
+    AGENT_MEMORY, Consul, GOSSIP, HTTP, MEMORY, api, health, membership, operations,
 };
-use crate::words::Words;
 use crate::yaml::{Node, map, seq};
 
 /// User and group of the agents. It is the image's own user, who therefore owns a new volume.
@@ -64,7 +64,7 @@ pub(super) fn lower(consul: &Consul, lowering: &Lowering<'_>) -> Vec<Workload> {
     let mut instances = instances(consul, lowering);
     let servers = agents(consul, lowering, Role::Server, &mut instances);
     let mut workloads = vec![Workload {
-        status: Some(vitals::status()),
+        status: Some(health::status()),
         membership: membership::of_servers(consul, lowering),
         resizing: Some(membership::resizing(servers.members.len())),
         ..servers

@@ -3,12 +3,12 @@
 use serde_json::json;
 
 use crate::component::Lowering;
+use crate::localization::Words;
 use crate::plan::{
     Details, MemberSteps, Membership, MembershipContract, MostMembers, Resizing, Text, Transfer,
 };
 use crate::product::common::{each_with_others, inline_script, quorum_recovery, runbook_script};
 use crate::product::consul::Consul;
-use crate::words::Words;
 
 const SOLE_VOTER: &str = include_str!("sole-voter.sh");
 

@@ -11,32 +11,32 @@
 //! loopback address, for operators' commands.
 
 mod check;
+mod health;
 mod lower;
 mod membership;
-mod observe;
+mod monitoring;
 mod operations;
 mod rotation;
-mod vitals;
 
 #[cfg(test)]
 mod tests;
 
 use std::borrow::Borrow;
 
-use crate::component::observe::{Observed, Observer};
+use crate::component::monitoring::{Observed, Observer};
 use crate::component::{
     ChangedDefault, Cluster, Component, Data, Declaration, Endpoint, EndpointRef, Group,
     GroupMember, Lowering, Need, Pause, Quorum, Reach, SecretDeclaration, Site, Speaks, Survival,
     Transport, place, place_by_host,
 };
 use crate::literal::{Duration, Name, Port, Size};
+use crate::localization::Words;
 use crate::model::{Described, Encryption, HostRef, Meta, Setting, Upgrade, VersionStep};
 use crate::plan::{
     ClientAccess, Details, Encrypted, PlatformService, PortName, Procedure, Rotation, Workload,
 };
 use crate::product::common::{connected_to, never_back, probe};
 use crate::report::Origin;
-use crate::words::Words;
 
 pub(crate) use check::RULES;
 
@@ -216,7 +216,7 @@ impl Component for Consul {
             Words::new("a majority of Consul servers", "Consul 服务器的多数"),
             servers.member_names(),
         );
-        let mut rules = vec![vitals::with_alert(observe::of_servers(name), site)];
+        let mut rules = vec![health::with_alert(monitoring::of_servers(name), site)];
         let (mut groups, mut endpoints, mut needs) = (
             vec![servers],
             vec![
@@ -251,7 +251,7 @@ impl Component for Consul {
                 endpoint: EndpointRef::new(&self.reference(), endpoint),
                 origin: meta.name.origin.clone(),
             };
-            rules.push(observe::of_agents(&agents));
+            rules.push(monitoring::of_agents(&agents));
             needs.extend([
                 need(&agents, SERVER),
                 need(&agents, GOSSIP),
@@ -267,9 +267,9 @@ impl Component for Consul {
                     sees: Observed::Readiness,
                 })
                 .collect(),
-            metrics: observe::metrics(&groups, api(state)),
+            metrics: monitoring::metrics(&groups, api(state)),
             rule_groups: rules,
-            dashboards: vec![observe::dashboard(name)],
+            dashboards: vec![monitoring::dashboard(name)],
             groups,
             endpoints,
             needs,
@@ -347,7 +347,7 @@ impl Component for Consul {
     fn lower_details(&self, lowering: &Lowering<'_>, details: &mut Details) {
         details
             .probes
-            .extend(vitals::probes(&self.meta.name.value, lowering));
+            .extend(health::probes(&self.meta.name.value, lowering));
         membership::automate(self, lowering, details);
     }
 

@@ -3,9 +3,9 @@
 use serde_json::json;
 
 use crate::component::Lowering;
+use crate::localization::Words;
 use crate::plan::{Procedure, Remembered, runbook};
 use crate::product::consul::{Consul, SERVER};
-use crate::words::Words;
 
 pub(super) fn operations(consul: &Consul, lowering: &Lowering<'_>) -> Vec<Procedure> {
     let servers = lowering.members(&consul.meta.name.value);

@@ -2,9 +2,9 @@
 
 use crate::component::Lowering;
 use crate::literal::Name;
+use crate::localization::Words;
 use crate::plan::{Rotation, RotationStep};
 use crate::product::consul::Consul;
-use crate::words::Words;
 
 pub(super) fn rotations(consul: &Consul, lowering: &Lowering<'_>) -> Vec<Rotation> {
     let servers = lowering.members(&consul.meta.name.value).iter();

@@ -2,14 +2,14 @@
 
 use crate::component::Lowering;
 use crate::literal::Duration;
+use crate::localization::Words;
 use crate::plan::{
     ClientAccess, Cost, Handshake, Health, Resources, Stop, Symbol, Tls, Volume, Workload, checked,
 };
 use crate::product::common::probe;
 use crate::product::etcd::commands::{NEW, at, command, etcdctl};
 use crate::product::etcd::operations::remembered;
-use crate::product::etcd::{CLIENT, Etcd, MEMORY, METRICS, growth};
-use crate::words::Words;
+use crate::product::etcd::{CLIENT, Etcd, MEMORY, METRICS, scaling};
 use crate::yaml::{Node, map, seq};
 
 pub(super) fn lower(etcd: &Etcd, lowering: &Lowering<'_>) -> Vec<Workload> {
@@ -60,8 +60,8 @@ pub(super) fn lower(etcd: &Etcd, lowering: &Lowering<'_>) -> Vec<Workload> {
         },
         unprivileged: Some((1000, 1000)),
         remembered: (members > 1).then(|| remembered(state)),
-        resizing: Some(growth::resizing(members)),
-        membership: growth::membership(etcd, lowering),
+        resizing: Some(scaling::resizing(members)),
+        membership: scaling::membership(etcd, lowering),
         ..lowering.workload(
             &etcd.meta,
             name,

@@ -8,11 +8,11 @@
 
 mod check;
 mod commands;
-mod growth;
 mod lower;
 mod member_list;
-mod observe;
+mod monitoring;
 mod operations;
+mod scaling;
 mod tls;
 
 #[cfg(test)]
@@ -24,12 +24,12 @@ use crate::component::{
 };
 use crate::guarantees::Kind;
 use crate::literal::{Duration, Port, Size};
+use crate::localization::Words;
 use crate::model::{Meta, Setting, Upgrade, VersionStep};
 use crate::plan::{
     ClientAccess, Comparison, Details, Encrypted, PlatformService, Procedure, Workload,
 };
 use crate::product::common::probe;
-use crate::words::Words;
 
 pub(crate) use check::RULES;
 
@@ -141,9 +141,9 @@ impl Component for Etcd {
                 transport: Transport::of(state),
                 ..Endpoint::new(CLIENT, "etcd", name.clone(), CLIENT, Reach::Each)
             }],
-            metrics: vec![observe::metrics(name)],
-            rule_groups: vec![observe::rules(name, meta.hosts().len())],
-            dashboards: vec![observe::dashboard(name)],
+            metrics: vec![monitoring::metrics(name)],
+            rule_groups: vec![monitoring::rules(name, meta.hosts().len())],
+            dashboards: vec![monitoring::dashboard(name)],
             survival: vec![survival],
             ..Declaration::default()
         }
@@ -221,6 +221,6 @@ impl Component for Etcd {
     }
 
     fn comparisons(&self, lowering: &Lowering<'_>) -> Vec<Comparison> {
-        growth::comparisons(self, lowering)
+        scaling::comparisons(self, lowering)
     }
 }

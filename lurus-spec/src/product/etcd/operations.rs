@@ -3,11 +3,11 @@
 use serde_json::{Value, json};
 
 use crate::component::Lowering;
+use crate::localization::Words;
 use crate::model::Encryption;
 use crate::plan::{Details, Procedure, Remembered, Text, runbook, runbook_words};
 use crate::product::etcd::commands;
 use crate::product::etcd::{CLIENT, Etcd, tls};
-use crate::words::Words;
 
 /// This many members form a cluster; any further ones may be new.
 const FIRST: usize = 3;

@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use crate::component::{Check, Rule, View, name_of};
+use crate::localization::listed;
 use crate::model::Setting;
 use crate::product::grafana::{Grafana, OwnDashboard, import, routes};
 use crate::report::{Diagnostic, Report};
-use crate::words::listed;
 
 /// The rules of this product, by code.
 pub(crate) const RULES: &[Rule] = &[SOURCE, OWN, routes::SESSIONS, routes::SUB_PATH];

@@ -2,7 +2,7 @@
 //!
 //! In: panels of a component. Out: the JSON model of a dashboard, as a tree. This module does not depend on any component.
 
-use crate::component::observe::{Dashboard, Panel, PanelView, Unit};
+use crate::component::monitoring::{Dashboard, Panel, PanelView, Unit};
 use crate::file_tree::digest;
 use crate::yaml::{Node, map, seq};
 

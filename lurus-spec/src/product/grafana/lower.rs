@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 
 use crate::component::{Lowering, is_since};
 use crate::literal::{Duration, EnvName, Size};
+use crate::localization::Words;
 use crate::plan::{
     Body, ConfigDir, ConfigFile, Cost, Health, Resources, Stop, Symbol, Text, Volume, Workload,
     checked,
 };
 use crate::product::grafana::{Grafana, MEMORY, WEB, dashboard, import};
-use crate::words::Words;
 use crate::yaml::{Node, map, seq};
 
 /// User and group of the process in the image.

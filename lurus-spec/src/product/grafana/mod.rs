@@ -7,12 +7,12 @@
 //! Logs have no datasource here: ClickHouse needs a plugin that the image lacks.
 
 mod check;
+mod custom_queries;
 mod dashboard;
-mod drawn;
 mod import;
 mod leaves;
 mod lower;
-mod observe;
+mod monitoring;
 mod operations;
 mod rotation;
 mod routes;
@@ -23,18 +23,18 @@ mod tests;
 use std::collections::BTreeSet;
 use std::fmt;
 
-use crate::component::observe::{Observed, Observer};
+use crate::component::monitoring::{Observed, Observer};
 use crate::component::{
     Cluster, Component, Data, Declaration, Endpoint, EndpointRef, FreeText, Group, Lowering, Need,
     Reach, SecretDeclaration, Site, Survival, TextPlace, place,
 };
 use crate::literal::{Input, Name, Port, Size};
+use crate::localization::Words;
 use crate::model::{Meta, Setting, Upgrade};
 use crate::plan::{Procedure, Rotation, Workload};
 use crate::product::common::{never_back, probe};
 use crate::product::prometheus::{PrometheusRef, federations_of};
 use crate::report::Origin;
-use crate::words::Words;
 
 pub(crate) use check::RULES;
 
@@ -176,10 +176,14 @@ impl Component for Grafana {
             survival: vec![Survival::any(what, instances.member_names())],
             remedies: [(ANY_INSTANCE.to_owned(), REMEDY.to_owned())].into(),
             groups: vec![instances],
-            metrics: vec![observe::metrics(name)],
-            rule_groups: vec![observe::rules(name)],
-            dashboards: vec![observe::dashboard(name)],
-            drawn: self.dashboards.iter().flat_map(drawn::queries).collect(),
+            metrics: vec![monitoring::metrics(name)],
+            rule_groups: vec![monitoring::rules(name)],
+            dashboards: vec![monitoring::dashboard(name)],
+            drawn: self
+                .dashboards
+                .iter()
+                .flat_map(custom_queries::queries)
+                .collect(),
             secrets: vec![
                 secret(
                     "admin-password",

@@ -2,9 +2,9 @@
 
 use crate::component::{Lowering, is_since};
 use crate::literal::Name;
+use crate::localization::Words;
 use crate::plan::{Rotation, RotationStep};
 use crate::product::grafana::Grafana;
-use crate::words::Words;
 
 /// The first major release whose program has the command itself. Earlier images have another program for it.
 const ONE_PROGRAM: [u64; 1] = [10];

@@ -6,8 +6,9 @@ use serde::Serialize;
 
 use crate::component::{Endpoint, Lowering};
 use crate::literal::{Duration, Name};
+use crate::localization::Words;
 use crate::model::{ComponentRef as _, Encryption};
-use crate::plan::reach::WayIn;
+use crate::plan::client_access::WayIn;
 use crate::plan::{
     Body, ConfigDir, ConfigFile, Cost, Derived, Health, Internal, PortName, Resources, Stop,
     Symbol, Text, Tls, Workload, checked,
@@ -17,7 +18,6 @@ use crate::product::haproxy::balanced::backends;
 use crate::product::haproxy::{HaProxy, MEMORY, READ, STATS, Shares, WRITE, nats, redis};
 use crate::product::postgres::{Entrance, PostgresRef, proxies, way_in};
 use crate::template;
-use crate::words::Words;
 
 /// The data for `haproxy.cfg.hbs`.
 #[derive(Debug, Default, Serialize)]

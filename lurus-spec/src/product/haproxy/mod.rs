@@ -25,8 +25,8 @@ mod balanced;
 mod check;
 mod limits;
 mod lower;
+mod monitoring;
 mod nats;
-mod observe;
 mod operations;
 mod redis;
 
@@ -38,6 +38,7 @@ use crate::component::{
     SecretDeclaration, Site, Survival, Value, place,
 };
 use crate::literal::{Duration, Input, Name, Port, Size};
+use crate::localization::Words;
 use crate::model::{ComponentRef, Described as _, Meta, Setting};
 use crate::plan::{Details, PlatformService, Procedure, Workload};
 use crate::product::common::probe;
@@ -46,7 +47,6 @@ use crate::product::nats::NatsRef;
 use crate::product::postgres::{Postgres, PostgresRef, Scheme, proxies};
 use crate::product::redis::RedisRef;
 use crate::report::Origin;
-use crate::words::Words;
 
 pub use balanced::Balanced;
 pub(crate) use check::RULES;
@@ -359,9 +359,9 @@ impl Component for HaProxy {
                     "统计页面，用户名 stats",
                 ),
             )],
-            metrics: vec![observe::metrics(name)],
-            rule_groups: vec![observe::rules(self, site)],
-            dashboards: vec![observe::dashboard(name)],
+            metrics: vec![monitoring::metrics(name)],
+            rule_groups: vec![monitoring::rules(self, site)],
+            dashboards: vec![monitoring::dashboard(name)],
             survival: vec![survival],
             ..Declaration::default()
         };

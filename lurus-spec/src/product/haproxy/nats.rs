@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::component::observe::{Observed, Observer};
+use crate::component::monitoring::{Observed, Observer};
 use crate::component::{Declaration, Front, Lowering, Need};
 use crate::literal::{Duration, Name, Port};
 use crate::plan::Symbol;

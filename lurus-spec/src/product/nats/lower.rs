@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 
-use crate::component::observe::{EXPORTED, exporter_resources};
+use crate::component::monitoring::{EXPORTED, exporter_resources};
 use crate::component::{Lowering, TASK_MEMORY};
 use crate::literal::{Duration, EnvName, Size};
+use crate::localization::Words;
 use crate::model::Encryption;
 use crate::plan::{
     Body, ClientAccess, ConfigDir, ConfigFile, Cost, Handshake, Health, Internal, Kind,
@@ -17,7 +18,6 @@ use crate::product::nats::{
     ANSWERS, CLIENT, CONNECTIONS, MONITOR, Nats, ROUTE, SETTINGS, STORE, membership, tls,
 };
 use crate::template;
-use crate::words::Words;
 
 /// The data for `nats.conf.hbs`.
 #[derive(Debug, Serialize)]
@@ -256,7 +256,7 @@ fn servers(nats: &Nats, lowering: &Lowering<'_>) -> Workload {
             },
         }),
         membership: membership::contract(nats, lowering),
-        status: Some(super::vitals::status(nats)),
+        status: Some(super::health::status(nats)),
         internal: Internal {
             startup_check: Some(caught_up()),
             ..Internal::default()

@@ -8,17 +8,18 @@
 //! from one server's store, with one replica of each stream (`reseed.sh.hbs`).
 
 mod asset;
+mod backup;
 mod changed_defaults;
 mod check;
-mod comparison;
-mod copies;
 mod cost;
+mod drift;
 mod guarantees;
+mod health;
 mod key_value;
 mod leftover;
 mod lower;
 mod membership;
-mod observe;
+mod monitoring;
 mod operations;
 mod rotation;
 mod stream;
@@ -26,26 +27,25 @@ mod subject;
 mod subject_tree;
 mod sync;
 mod tls;
-mod vitals;
 
 #[cfg(test)]
 mod tests;
 
 use std::collections::BTreeMap;
 
-use crate::component::observe::exporters;
+use crate::component::monitoring::exporters;
 use crate::component::{
     ChangedDefault, Cluster, Component, Data, Declaration, Endpoint, EndpointRef, Group, Leftover,
     Login, Lowering, Need, Part, Pause, Quorum, Reach, SecretDeclaration, Site, Speaks, Survival,
     Transport, Value, place, place_task,
 };
 use crate::literal::{Duration, Name, Port, Size};
+use crate::localization::Words;
 use crate::model::{ChangeCosts, Described, Inventory, Meta, Refused, Setting, Upgrade};
 use crate::plan::{ClientAccess, Comparison, Details, Encrypted, Procedure, Rotation, Workload};
 use crate::product::common::{never_back, probe};
 use crate::product::nats::asset::Asset;
 use crate::product::nats::leftover::LEFTOVERS;
-use crate::words::Words;
 
 pub(crate) use check::RULES;
 pub use key_value::{KeyValue, KeyValueName};
@@ -407,13 +407,16 @@ impl Component for Nats {
         Declaration {
             image: Some("nats"),
             endpoints,
-            metrics: watched.iter().map(|_| observe::metrics(meta)).collect(),
+            metrics: watched.iter().map(|_| monitoring::metrics(meta)).collect(),
             rule_groups: watched
                 .iter()
-                .map(|_| observe::rules(name, meta.hosts().len()))
-                .map(|group| vitals::with_alert(observe::with_limits(group, self), site))
+                .map(|_| monitoring::rules(name, meta.hosts().len()))
+                .map(|group| health::with_alert(monitoring::with_limits(group, self), site))
                 .collect(),
-            dashboards: watched.iter().map(|_| observe::dashboard(name)).collect(),
+            dashboards: watched
+                .iter()
+                .map(|_| monitoring::dashboard(name))
+                .collect(),
             needs: of_task.chain(of_exporters).collect(),
             groups: [servers].into_iter().chain(task).chain(watched).collect(),
             secrets: vec![
@@ -467,7 +470,7 @@ impl Component for Nats {
     }
 
     fn data(&self, site: &Site<'_>) -> Option<Data> {
-        Some(copies::data(self, site))
+        Some(backup::data(self, site))
     }
 
     fn lower(&self, lowering: &Lowering<'_>) -> Vec<Workload> {
@@ -476,7 +479,7 @@ impl Component for Nats {
 
     fn lower_details(&self, lowering: &Lowering<'_>, details: &mut Details) {
         guarantees::describe(self, &lowering.site, details);
-        details.probes.extend(vitals::probes(self, lowering));
+        details.probes.extend(health::probes(self, lowering));
         membership::automate(self, lowering, details);
         if let Some(login) = rotation::temporary_login(self, lowering) {
             let secret = self.meta.secret("app-password");
@@ -493,7 +496,7 @@ impl Component for Nats {
     }
 
     fn comparisons(&self, lowering: &Lowering<'_>) -> Vec<Comparison> {
-        comparison::comparisons(self, lowering)
+        drift::comparisons(self, lowering)
     }
 
     fn encrypted(&self, lowering: &Lowering<'_>) -> Encrypted {

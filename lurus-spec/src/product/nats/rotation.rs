@@ -5,10 +5,10 @@
 
 use crate::component::Lowering;
 use crate::literal::Name;
+use crate::localization::Words;
 use crate::plan::temporary_login::TemporaryLogin;
 use crate::plan::{Rotation, RotationStep};
 use crate::product::nats::Nats;
-use crate::words::Words;
 
 pub(super) fn rotations(nats: &Nats, lowering: &Lowering<'_>) -> Vec<Rotation> {
     let servers = lowering.members(&nats.meta.name.value).iter();

@@ -11,7 +11,7 @@ use crate::plan::{Act, ProcedureKind, RotationStep, checked};
 use crate::product::nats::lower::{Ask, Start, Task, TaskStream, configuration};
 use crate::product::nats::tls::Served;
 use crate::product::nats::{
-    Discard, KeyValue, Nats, Retention, Stream, StreamName, Subject, copies,
+    Discard, KeyValue, Nats, Retention, Stream, StreamName, Subject, backup,
 };
 use crate::product::prometheus::Prometheus;
 use crate::template::check_against;
@@ -202,7 +202,7 @@ fn the_contract_names_a_stream_that_keeps_its_messages() {
 #[test]
 fn a_copy_has_room_for_all_streams() {
     let size = |nats: Nats| {
-        let Data::Copied(copied) = copies::data(&nats, &View::new(&crate::fixture::cluster()).site)
+        let Data::Copied(copied) = backup::data(&nats, &View::new(&crate::fixture::cluster()).site)
         else {
             panic!("streams are of value");
         };
@@ -376,7 +376,7 @@ fn the_streams_of_applications_need_the_replicas_of_the_claim() {
 #[test]
 fn a_bucket_counts_for_claims_and_backups() {
     let nats = three().bucket(KeyValue::new("b").replicas(1));
-    let Data::Copied(copied) = copies::data(&nats, &View::new(&crate::fixture::cluster()).site)
+    let Data::Copied(copied) = backup::data(&nats, &View::new(&crate::fixture::cluster()).site)
     else {
         panic!("buckets are of value");
     };

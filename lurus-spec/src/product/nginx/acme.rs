@@ -6,9 +6,10 @@
 
 mod check;
 
-use crate::component::observe::{Alert, Metrics, RuleGroup, Severity};
+use crate::component::monitoring::{Alert, Metrics, RuleGroup, Severity};
 use crate::component::{Declaration, Group, Lowering, Site, place_beside};
 use crate::literal::{Duration, LiteralError, Port, Size, literal};
+use crate::localization::Words;
 use crate::model::leaves::{Leaves, Nested};
 use crate::model::{Certificate, Setting};
 use crate::plan::{
@@ -17,7 +18,6 @@ use crate::plan::{
 };
 use crate::product::nginx::certificates;
 use crate::product::nginx::{HTTP, Nginx, dns};
-use crate::words::Words;
 use crate::yaml::{Node, map, seq};
 
 pub(super) use check::ISSUABLE;

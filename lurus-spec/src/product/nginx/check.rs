@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 
 use crate::component::{Check, Rule, View};
 use crate::literal::DomainName;
+use crate::localization::listed;
 use crate::model::Setting;
 use crate::product::common::http::balancer::{self, Handed};
 use crate::product::common::http::edge;
 use crate::product::nginx::{Nginx, VirtualHost};
 use crate::report::Report;
-use crate::words::listed;
 
 /// The rules of this product, by code.
 pub(crate) const RULES: &[Rule] = &[
@@ -23,10 +23,10 @@ pub(crate) const RULES: &[Rule] = &[
     PROXIES,
     REDIRECTS,
     STICKY,
-    super::directives::repeats::GENERATED,
+    super::directives::duplicates::GENERATED,
     super::directives::routing::TAKEN,
     super::directives::routing::BYPASS,
-    super::directives::repeats::VERBATIM,
+    super::directives::duplicates::VERBATIM,
     super::logs::HARMLESS,
     super::directives::protection::EFFECTIVE,
     super::acme::ISSUABLE,

@@ -1,8 +1,8 @@
 //! An author's directives beside the generated ones: how they are merged, and the rules about them.
 
+pub(super) mod duplicates;
 pub(super) mod inheritance;
 pub(super) mod protection;
-pub(super) mod repeats;
 pub(super) mod routing;
 pub(super) mod upstreams;
 

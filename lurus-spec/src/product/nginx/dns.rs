@@ -3,10 +3,10 @@
 use std::net::IpAddr;
 
 use crate::component::{Lowering, name_of};
+use crate::localization::listed;
 use crate::model::public::is_public;
 use crate::plan::PlatformService;
 use crate::product::nginx::Nginx;
-use crate::words::listed;
 
 /// The addresses at which the edge can be asked, public ones where the inventory has them.
 pub(super) fn addresses(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<IpAddr> {

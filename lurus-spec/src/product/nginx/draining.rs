@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::component::{EndpointRef, Lowering, Need, Reached, Way};
 use crate::literal::{Duration, Name};
+use crate::localization::Words;
 use crate::plan::{Comparison, Draining, PortName, Symbol, Text};
 use crate::product::common::http::balancer::{ASKED_EVERY, destinations, local_readiness};
 use crate::product::nginx::Nginx;
-use crate::words::Words;
 
 /// The copy that `nginx.sh` makes of itself at start. COMPAT(0.2.0): an instance may have none, and is then not drained.
 const SCRIPT: &str = "/tmp/nginx.sh";

@@ -6,7 +6,8 @@ use serde::Serialize;
 
 use crate::component::{EndpointRef, Lowering, is_since};
 use crate::literal::{Cidr, Duration, Size};
-use crate::plan::spelling::{self, Refusal};
+use crate::localization::Words;
+use crate::plan::ambiguous_paths::{self, Refusal};
 use crate::plan::{
     Body, ClientAccess, ConfigDir, ConfigFile, Content, Cost, DeniedPath, Health, KernelSetting,
     Resources, Stop, Symbol, Text, Workload, checked,
@@ -22,10 +23,9 @@ use crate::product::nginx::policy::Policy;
 use crate::product::nginx::routes::Routes;
 use crate::product::nginx::{
     EXPORTER_MEMORY, HTTP, HTTPS, METRICS, Nginx, Route, STATUS, VirtualHost, acme, bare_path,
-    headers, patterns, spellings,
+    headers, path_variants, patterns,
 };
 use crate::template;
-use crate::words::Words;
 use crate::yaml::{Node, map, seq};
 
 /// The data for `nginx.conf.hbs`.
@@ -369,7 +369,7 @@ fn configuration(nginx: &Nginx, lowering: &Lowering<'_>) -> Configuration {
         logs_errors_only: nginx.log_errors_only.is_some(),
         keepalive: keepalive(nginx),
         defaults: defaults(nginx),
-        dot_segments: spelling::dot_segments(),
+        dot_segments: ambiguous_paths::dot_segments(),
         proxies,
         default_certificate: first.certificate.clone(),
         default_key: first.key.clone(),
@@ -650,7 +650,7 @@ fn virtual_host(nginx: &Nginx, host: &VirtualHost, http: &Block, lowering: &Lowe
         });
         let each = blocks.into_iter().map(|(paths, lines)| Location {
             restored: restored.clone(),
-            refused: spelling::double_slash(),
+            refused: ambiguous_paths::double_slash(),
             ..location(route, paths, lines)
         });
         each.collect()
@@ -665,7 +665,7 @@ fn virtual_host(nginx: &Nginx, host: &VirtualHost, http: &Block, lowering: &Lowe
         });
     Host {
         denied: DeniedPath::patterns(&denied),
-        misspelled: spellings::refusals(&routes, &denied),
+        misspelled: path_variants::refusals(&routes, &denied),
         has_unrouted_paths: host.redirect.is_none() && !location::has_root(host),
         login: host
             .login

@@ -18,15 +18,15 @@ mod headers;
 mod location;
 mod logs;
 mod lower;
-mod observe;
+mod monitoring;
 mod operations;
 mod parsed;
+mod path_variants;
 mod patterns;
 mod policy;
 mod routes;
 mod serving;
 mod sizes;
-mod spellings;
 mod tokens;
 
 #[cfg(test)]
@@ -40,6 +40,7 @@ use crate::component::{
     place, place_beside,
 };
 use crate::literal::{DomainName, Duration, Input, IpNetwork, Port, Size, Url};
+use crate::localization::Words;
 use crate::model::{Certificate, Described, Meta, Refused, Setting};
 use crate::plan::{
     ClientAccess, Comparison, Details, Ingress, PlatformService, Procedure, Workload,
@@ -48,7 +49,6 @@ use crate::product::common::http::balancer::{self, HEALTHY};
 use crate::product::common::http::edge::AccessOptions;
 use crate::product::common::probe;
 use crate::report::Origin;
-use crate::words::Words;
 
 pub use crate::component::RoutePattern;
 pub use crate::product::common::http::literals::{
@@ -545,9 +545,9 @@ impl Component for Nginx {
                 endpoint: self.reference().status(),
                 origin: origin.clone(),
             });
-            declaration.metrics = vec![observe::metrics(name, &exporter)];
-            declaration.rule_groups = vec![observe::rules(name, site.hosts_told)];
-            declaration.dashboards = vec![observe::dashboard(name)];
+            declaration.metrics = vec![monitoring::metrics(name, &exporter)];
+            declaration.rule_groups = vec![monitoring::rules(name, site.hosts_told)];
+            declaration.dashboards = vec![monitoring::dashboard(name)];
         }
         acme::declare(self, site, &mut declaration);
         declaration

@@ -3,7 +3,7 @@
 use crate::component::{Cluster, EndpointRef};
 use crate::fixture::{APP, NODES, Web, WebRef, cluster, codes, file, plan, with_host};
 use crate::model::{Certificate, Described as _};
-use crate::plan::spelling::Refusal;
+use crate::plan::ambiguous_paths::Refusal;
 use crate::plan::{Flow, checked};
 use crate::product::caddy::Caddy;
 use crate::product::nginx::access::Proxies;

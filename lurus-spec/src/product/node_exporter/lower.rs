@@ -2,12 +2,12 @@
 
 use crate::component::{Lowering, is_since};
 use crate::literal::Duration;
+use crate::localization::Words;
 use crate::plan::{
     Cost, Health, HostDir, HostPath, Resources, Symbol, Text, Tls, Workload, checked,
 };
 use crate::product::common::probe;
 use crate::product::node_exporter::{MEMORY, METRICS, NodeExporter};
-use crate::words::Words;
 
 /// Where the exporter sees the file system of its host.
 const HOST: &str = "/host";

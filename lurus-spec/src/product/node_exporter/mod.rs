@@ -4,19 +4,19 @@
 //! and cannot change it.
 
 mod lower;
-mod observe;
+mod maintenance_alerts;
+mod monitoring;
 mod operations;
-mod upkeep;
 
 #[cfg(test)]
 mod tests;
 
 use crate::component::{Component, Declaration, Group, Lowering, Site, Survival, place_by_host};
 use crate::literal::{Port, Size};
+use crate::localization::Words;
 use crate::model::{Meta, Setting};
 use crate::plan::{Procedure, Workload};
 use crate::product::common::probe;
-use crate::words::Words;
 
 /// Host metrics: disks, memory, CPU and clock.
 #[derive(Component, Clone, Debug)]
@@ -49,9 +49,9 @@ impl Component for NodeExporter {
         let what = Words::new("one node exporter", "任意一个 node exporter");
         Declaration {
             image: Some("node-exporter"),
-            metrics: vec![observe::metrics(name)],
-            rule_groups: vec![observe::rules(name, site.has_certificates())],
-            dashboards: vec![observe::dashboard(name)],
+            metrics: vec![monitoring::metrics(name)],
+            rule_groups: vec![monitoring::rules(name, site.has_certificates())],
+            dashboards: vec![monitoring::dashboard(name)],
             survival: vec![Survival::any(what, exporters.member_names())],
             groups: vec![exporters],
             ..Declaration::default()

@@ -6,6 +6,7 @@ use serde::Serialize;
 
 use crate::component::{Endpoint, EndpointRef, Lowering, Reached, Transport};
 use crate::literal::{Duration, EnvName, Size};
+use crate::localization::Words;
 use crate::model::Encryption;
 use crate::plan::{
     Body, ClientAccess, ConfigDir, ConfigFile, Cost, Encrypted, Handshake, Health, HostDir,
@@ -15,7 +16,6 @@ use crate::product::pgbouncer::pools::{Pools, Server};
 use crate::product::pgbouncer::{LOOKUP_ROLE, METRICS, PgBouncer, READ_SUFFIX, SQL, STATS_USER};
 use crate::product::postgres::{proxies, ssl_parameters, variables_of};
 use crate::template;
-use crate::words::Words;
 use crate::yaml::Node;
 
 /// Values for `pgbouncer.ini.hbs`.

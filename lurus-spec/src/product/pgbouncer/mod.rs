@@ -6,7 +6,7 @@
 
 mod check;
 mod lower;
-mod observe;
+mod monitoring;
 mod operations;
 mod pools;
 mod rotation;
@@ -22,13 +22,13 @@ use crate::component::{
     place_beside,
 };
 use crate::literal::{Duration, Name, Port, SecretName, Size};
+use crate::localization::Words;
 use crate::model::{ComponentRef as _, Described as _, Meta, Setting};
 use crate::plan::{Ask, ClientAccess, Details, Encrypted, Probe, Procedure, Rotation, Workload};
 use crate::product::postgres::{
     Entrance, PRIMARY, Postgres, PostgresRef, REPLICA, SQL, Scheme, SqlEndpoint, proxies, way_in,
 };
 use crate::report::Origin;
-use crate::words::Words;
 
 pub(crate) use check::RULES;
 pub(super) use check::{session_pools, writes_at};
@@ -308,7 +308,7 @@ impl Component for PgBouncer {
                 transport: Transport::of(site.encryption(name)),
                 ..Endpoint::new(CONSOLE, "postgresql", name.clone(), SQL, Reach::Any)
             });
-            observe::declare(name, &exporter, &mut declaration);
+            monitoring::declare(name, &exporter, &mut declaration);
         }
         declaration
     }

@@ -1,10 +1,10 @@
 //! Rotation of the password for PgBouncer's `auth_user`.
 
 use crate::component::Lowering;
+use crate::localization::Words;
 use crate::plan::Rotation;
 use crate::product::pgbouncer::PgBouncer;
 use crate::product::postgres;
-use crate::words::Words;
 
 /// The steps for the role at the server. The other secret is read by the instances and their exporters only.
 pub(super) fn rotations(pgbouncer: &PgBouncer, lowering: &Lowering<'_>) -> Vec<Rotation> {

@@ -2,10 +2,10 @@
 
 use crate::component::Lowering;
 use crate::literal::Name;
+use crate::localization::Words;
 use crate::model::ComponentRef as _;
-use crate::plan::reach::WayIn;
+use crate::plan::client_access::WayIn;
 use crate::product::postgres::common::PostgresRef;
-use crate::words::Words;
 use crate::yaml::Node;
 
 /// A proxy through which clients reach the primary.

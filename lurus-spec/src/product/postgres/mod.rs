@@ -42,7 +42,7 @@ pub(super) use common::image::{
 #[cfg(test)]
 pub(super) use common::tests;
 pub(super) use common::{
-    Limits, PRIMARY, REPLICA, REST, SQL, archive, observe, rotation, variables_of,
+    Limits, PRIMARY, REPLICA, REST, SQL, archive, monitoring, rotation, variables_of,
 };
 pub(super) use connect::{Entrance, way_in};
 pub(super) use patroni::proxies;

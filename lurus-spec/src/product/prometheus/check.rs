@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::component::observe::WrittenKind;
+use crate::component::monitoring::WrittenKind;
 use crate::component::{Check, Rule, View, name_of, ticked};
 use crate::literal::{Duration, Size};
 use crate::model::Settings;

@@ -1,7 +1,7 @@
 //! The instances of applications on a platform that checks their readiness itself, and lists the ready ones in DNS.
 
 use crate::component::Lowering;
-use crate::component::observe::{Alert, RuleGroup, Severity};
+use crate::component::monitoring::{Alert, RuleGroup, Severity};
 use crate::literal::{Duration, Name};
 use crate::yaml::{Node, map, seq};
 

@@ -5,7 +5,7 @@
 //! label `host` if the host is known.
 
 use crate::component::Lowering;
-use crate::component::observe::Metrics;
+use crate::component::monitoring::Metrics;
 use crate::literal::HostName;
 use crate::plan::{Member, Tls};
 use crate::product::prometheus::{PrometheusRef, instances, tokens};

@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 
 use crate::component::Lowering;
 use crate::literal::Duration;
+use crate::localization::Words;
 use crate::plan::{
     Body, ConfigDir, ConfigFile, Cost, Health, Internal, MembershipContract, Resources, Stop,
     Symbol, Text, Transfer, Volume, Workload, checked,
 };
 use crate::product::common::probe;
 use crate::product::prometheus::{MEMORY, Prometheus, WEB, jobs, rules, tokens};
-use crate::words::Words;
 use crate::yaml::{Node, map, seq};
 
 const CONFIG: &str = "/etc/prometheus";

@@ -11,7 +11,7 @@ mod check;
 mod instances;
 mod jobs;
 mod lower;
-mod observe;
+mod monitoring;
 mod operations;
 mod producers;
 mod rules;
@@ -22,19 +22,19 @@ mod tests;
 
 use std::any::Any;
 
-use crate::component::observe::{Observed, Observer, RuleGroup, WrittenRules};
+use crate::component::monitoring::{Observed, Observer, RuleGroup, WrittenRules};
 use crate::component::{
     Cluster, Component, Data, Declaration, Endpoint, EndpointRef, Group, Lowering, Need, Reach,
     Site, Survival, place,
 };
 use crate::guarantees::Kind;
 use crate::literal::{Duration, Name, Port, Size, Url};
+use crate::localization::Words;
 use crate::model::{Described as _, Meta, RuleFile, Setting, Upgrade};
 use crate::plan::{ClientAccess, Details, Procedure, Workload};
 use crate::product::alertmanager::AlertmanagerRef;
 use crate::product::common::{never_back, probe};
 use crate::report::Origin;
-use crate::words::Words;
 
 pub(crate) use check::RULES;
 
@@ -211,7 +211,7 @@ pub(crate) fn federation_rules(cluster: &Cluster, component: &Name) -> Option<Ru
         .any(|prometheus| {
             prometheus.meta.name.value == *component && prometheus.federating.is_some()
         })
-        .then(|| observe::federation(component))
+        .then(|| monitoring::federation(component))
 }
 
 impl Component for Prometheus {
@@ -246,10 +246,10 @@ impl Component for Prometheus {
             image: Some("prometheus"),
             endpoints: vec![endpoint(WEB, Reach::Any), endpoint(SERVERS, Reach::Each)],
             needs: self.federating.iter().map(need).collect(),
-            metrics: vec![observe::metrics(name)],
-            rule_groups: vec![observe::rules(name, self.collects(), sends)],
+            metrics: vec![monitoring::metrics(name)],
+            rule_groups: vec![monitoring::rules(name, self.collects(), sends)],
             written_rules: files.map(|file| WrittenRules::read(&file.value)).collect(),
-            dashboards: vec![observe::dashboard(name)],
+            dashboards: vec![monitoring::dashboard(name)],
             observers: observed.map(observer).collect(),
             survival: vec![Survival::any(what, servers.member_names())],
             groups: vec![servers],

@@ -1,7 +1,7 @@
 //! The series that only the timers of hosts write. A rule that reads one could never fire on another target.
 
 use crate::component::Declaration;
-use crate::component::observe::{Alert, RuleGroup};
+use crate::component::monitoring::{Alert, RuleGroup};
 use crate::plan::{ClientProbe, Comparison, Content, EXIT_STATUS, Probe};
 
 const TEXT_FILES: &str = "node_textfile_mtime_seconds";

@@ -8,10 +8,10 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use crate::component::Lowering;
-use crate::component::observe::{Alert, Proof, RuleGroup};
+use crate::component::monitoring::{Alert, Proof, RuleGroup};
 use crate::literal::Name;
 use crate::plan::Body;
-use crate::product::prometheus::{Prometheus, instances, observe, producers};
+use crate::product::prometheus::{Prometheus, instances, monitoring, producers};
 use crate::yaml::{Node, map, seq};
 
 /// The file of tests, which no server reads. No component can have this name.
@@ -86,7 +86,7 @@ pub(super) fn files(prometheus: &Prometheus, lowering: &Lowering<'_>) -> BTreeMa
 fn declared<'a>(prometheus: &Prometheus, lowering: &Lowering<'a>) -> Declared<'a> {
     let name = &prometheus.meta.name.value;
     if prometheus.federating.is_some() {
-        let own = Cow::Owned(vec![observe::federation(name)]);
+        let own = Cow::Owned(vec![monitoring::federation(name)]);
         return Declared::from([(format!("{name}.yml"), (name.clone(), own))]);
     }
     let mut declared = Declared::new();

@@ -6,7 +6,7 @@ use crate::model::{Described as _, OptionCost, RuleFile};
 use crate::product::alertmanager::Alertmanager;
 use crate::product::node_exporter::NodeExporter;
 use crate::product::prometheus::Prometheus;
-use crate::record::Record;
+use crate::settings::Record;
 
 /// Two servers that collect from each other, Alertmanager and every host, and one that takes their aggregates.
 fn watched(prometheus: impl FnOnce(Prometheus) -> Prometheus) -> Cluster {

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use crate::component::{EndpointRef, Lowering, Own, Part, Value};
 use crate::literal::EnvName;
+use crate::localization::Words;
 use crate::plan::{Container, Kind, PortName, Resources, Runs, Stop, Symbol, Text, Workload};
 use crate::product::service::command::resolved;
 use crate::product::service::{MEMORY, Service};
-use crate::words::Words;
 use crate::yaml::{Node, map, seq};
 
 pub(super) fn is_stateless(service: &Service) -> bool {

@@ -39,7 +39,7 @@ mod literal_address;
 mod lower;
 mod migration;
 mod migration_session;
-mod observe;
+mod monitoring;
 mod operations;
 mod placeholders;
 mod pools;
@@ -58,20 +58,20 @@ mod tests;
 
 use std::collections::BTreeMap;
 
-use crate::component::observe::Metrics;
+use crate::component::monitoring::Metrics;
 use crate::component::{
     Call, Component, Data, Declaration, Endpoint, EndpointRef, Group, GroupMember, GroupPort, Http,
     IntoValue, Lowering, More, Need, Part, Reach, SecretDeclaration, Site, Survival, Value,
     Whereabouts, place_on,
 };
 use crate::literal::{AbsPath, Duration, EnvName, Input, Name, Port, Refusal, SecretName, Size};
+use crate::localization::Words;
 use crate::model::{ChangeCosts, Described as _, ImageRef, Inventory, Meta, Refused, Setting};
 use crate::plan::{
     Details, Health, HostMount, PortName, Probe, Procedure, Runs, Schedule, Text, Workload,
     has_token_characters,
 };
 use crate::report::Origin;
-use crate::words::Words;
 
 use container::SizedScratch;
 use file::{Fill, MountedFile};
@@ -999,10 +999,13 @@ impl Component for Service {
                 .collect(),
             rule_groups: metrics
                 .iter()
-                .map(|_| observe::rules(name, instances.members.len()))
-                .chain(told.map(|runs| observe::of_runs(name, &runs)))
+                .map(|_| monitoring::rules(name, instances.members.len()))
+                .chain(told.map(|runs| monitoring::of_runs(name, &runs)))
                 .collect(),
-            dashboards: metrics.iter().map(|_| observe::dashboard(name)).collect(),
+            dashboards: metrics
+                .iter()
+                .map(|_| monitoring::dashboard(name))
+                .collect(),
             keys: secrets.clone().map(|secret| secret.name).collect(),
             secrets: secrets.collect(),
             survival: vec![Survival::any(what, instances.member_names())],

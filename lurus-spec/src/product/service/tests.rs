@@ -16,7 +16,7 @@ use crate::product::node_exporter::NodeExporter;
 use crate::product::postgres::{Patroni, PatroniRef, Postgres as _};
 use crate::product::prometheus::Prometheus;
 use crate::product::redis::RedisCluster;
-use crate::product::service::{Check, ProbeTool, RedisClient, Service, observe};
+use crate::product::service::{Check, ProbeTool, RedisClient, Service, monitoring};
 use crate::targets::holders;
 use crate::targets::hosts::Hosts;
 
@@ -285,7 +285,7 @@ fn the_book_names_no_other_instance_beside_the_only_one() {
     }
     assert!(said(web().singleton()).contains("The service is unavailable meanwhile"));
     let told = |instances| {
-        let rules = observe::rules(&checked("web"), instances);
+        let rules = monitoring::rules(&checked("web"), instances);
         rules.alerts[0].action.contains("The other instances")
     };
     assert_eq!((told(1), told(2)), (false, true));
@@ -438,7 +438,7 @@ fn its_own_secrets_belong_to_it() {
 
 #[test]
 fn the_alert_about_a_missing_job_is_called_after_it() {
-    let alerts = observe::rules(&checked("new-api"), 3).alerts;
+    let alerts = monitoring::rules(&checked("new-api"), 3).alerts;
     let names: Vec<&str> = alerts.iter().map(|alert| alert.name.as_ref()).collect();
     assert_eq!(names, ["ServiceInstanceDown", "NewApiJobAbsent"]);
 }

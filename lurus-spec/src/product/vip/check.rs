@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 
 use crate::component::{Check, Rule, View, at_each};
 use crate::literal::Ip;
+use crate::localization::listed;
 use crate::model::{HostRef, Network, Settings as _};
 use crate::product::nginx::Nginx;
 use crate::product::vip::Vip;
 use crate::product::vip::lower::MOST_HOSTS;
 use crate::report::{Origin, Report};
-use crate::words::listed;
 
 /// The rules of this product, by code.
 pub(crate) const RULES: &[Rule] = &[ADDRESS, ROUTER, EDGE, INTERFACE, KEEPER, CLOUD];

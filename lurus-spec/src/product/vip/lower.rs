@@ -4,10 +4,10 @@ use serde::Serialize;
 
 use crate::component::Lowering;
 use crate::literal::Ip;
+use crate::localization::Words;
 use crate::plan::{Cost, HostFile, HostService, Member, checked};
 use crate::product::vip::Vip;
 use crate::template;
-use crate::words::Words;
 
 /// The values for `keepalived.conf.hbs`.
 #[derive(Debug, Default, Serialize)]

@@ -5,7 +5,7 @@
 
 mod check;
 mod lower;
-mod observe;
+mod monitoring;
 mod operations;
 
 #[cfg(test)]
@@ -15,11 +15,11 @@ use crate::component::{
     Component, Declaration, Group, Lowering, Need, Pause, Site, Survival, place,
 };
 use crate::literal::{Cidr, Duration, Ip, LiteralError, Size, literal};
+use crate::localization::Words;
 use crate::model::{Meta, Setting};
 use crate::plan::{Floating, HostService, Ingress, Outside, PlatformService, Procedure, Workload};
 use crate::product::nginx::NginxRef;
 use crate::report::Origin;
-use crate::words::Words;
 
 pub(crate) use check::RULES;
 
@@ -178,7 +178,7 @@ impl Component for Vip {
                 .collect(),
             rule_groups: Vec::from_iter(
                 site.hosts_told
-                    .then(|| observe::rules(name, self.address.value)),
+                    .then(|| monitoring::rules(name, self.address.value)),
             ),
             groups: vec![routers],
             survival: vec![survival],

@@ -4,7 +4,7 @@
 
 use super::{Delivery, Deployed, Helper};
 use crate::plan::{Kind, Workload};
-use crate::targets::recipe;
+use crate::targets::dockerfile;
 use crate::yaml::{Node, map};
 
 impl Deployed<'_> {
@@ -42,7 +42,7 @@ impl Deployed<'_> {
     }
 
     pub(super) fn build_path(&self) -> String {
-        recipe::folder(self.plan, self.workload)
+        dockerfile::folder(self.plan, self.workload)
     }
 
     fn context(&self) -> Node {

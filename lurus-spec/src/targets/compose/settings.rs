@@ -4,8 +4,8 @@ use crate::file_tree::digest;
 use crate::literal::AbsPath;
 use crate::plan::{Container, Symbol, Text};
 use crate::targets::compose::{Deployed, FILLED, bytes, config_path, programs};
+use crate::targets::file_content::written;
 use crate::targets::migration::words_digest;
-use crate::targets::written::written;
 use crate::yaml::{Node, map, seq};
 
 /// A file that is mounted alone.

@@ -2,7 +2,7 @@
 //!
 //! It has fixed functions, and lines that call them with what a plan declares for `rollout`: costs, switchovers, drains and gates.
 
-mod fixed;
+mod cluster_wide;
 mod members;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -50,7 +50,7 @@ impl<'p> Scripts<'p> {
             index,
             services: services(plan),
             before_edges: before_edges(plan),
-            fixed: fixed::lines(plan),
+            fixed: cluster_wide::lines(plan),
             gates: BTreeMap::new(),
             checked_on: BTreeMap::new(),
             renewable: renewable(plan),

@@ -6,10 +6,10 @@ use std::collections::BTreeSet;
 
 use crate::file_tree::{File, header};
 use crate::literal::{Cidr, HostName, Ip};
+use crate::localization::Words;
 use crate::model::Network;
 use crate::plan::{Cost, KernelSetting, MOST_OPEN_FILES, Outside, Plan};
-use crate::targets::{copied, packet_filter};
-use crate::words::Words;
+use crate::targets::{copied, nftables};
 use crate::yaml::{map, seq};
 
 /// The packages of the distribution that every host needs.
@@ -116,9 +116,9 @@ pub(super) fn files(plan: &Plan) -> [(String, File); 3] {
             )),
         ),
         file(
-            packet_filter::unit_path(plan.identity()),
+            nftables::unit_path(plan.identity()),
             "the host's firewall",
-            packet_filter::unit(plan.identity()),
+            nftables::unit(plan.identity()),
             copied("systemctl daemon-reload"),
         ),
     ]

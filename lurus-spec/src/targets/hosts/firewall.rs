@@ -10,8 +10,8 @@ use crate::literal::{Ip, Name, Port};
 use crate::model::Host;
 use crate::plan::{Member, Outside, Plan, Platform as _, PortName, Workload};
 use crate::targets::hosts::time_servers::{self, TimeServers};
-use crate::targets::hosts::{Hosts, inside};
-use crate::targets::packet_filter::{Accept, Callers, Inside, PacketFilter, Packets, Sources};
+use crate::targets::hosts::{Hosts, bridge_network};
+use crate::targets::nftables::{Accept, Callers, Inside, PacketFilter, Packets, Sources};
 
 /// The callers that may connect to each port of each group.
 #[derive(Debug)]
@@ -88,7 +88,7 @@ impl<'a> Firewall<'a> {
             admitted: admitted.collect(),
             public: public.collect(),
             time_servers,
-            interface: inside::interface(plan),
+            interface: bridge_network::interface(plan),
         }
     }
 
@@ -130,7 +130,7 @@ impl<'a> Firewall<'a> {
             });
             let section = (group.to_string(), lanes.collect());
             let is_inside = |(workload, _): &&(&Workload, &Member)| {
-                &workload.name == group && inside::is_inside(workload)
+                &workload.name == group && bridge_network::is_inside(workload)
             };
             match members.iter().find(is_inside) {
                 Some(_) => inside.get_or_insert_with(Vec::new).push(section),
@@ -168,7 +168,7 @@ impl<'a> Firewall<'a> {
         }
         let led_inside = members
             .iter()
-            .filter(|(workload, _)| inside::is_inside(workload));
+            .filter(|(workload, _)| bridge_network::is_inside(workload));
         let led_inside = led_inside.flat_map(|(_, member)| {
             let ports = member.ports.iter();
             ports.map(|port| (member.address, port.port))

@@ -3,24 +3,25 @@
 //! In: a plan. Out: a folder per host with a compose file and its members' files. Members are addressed by the IP plan, and
 //! listen only on the addresses of their host.
 
-mod admission;
 mod apply;
 mod baseline;
+mod bridge_network;
 mod check;
-pub mod differences;
+pub mod drift;
 mod firewall;
+mod firewall_changes;
+mod health;
 pub mod holds;
 mod images;
-mod inside;
 pub mod journal;
 mod layout;
 mod machine;
 mod migration;
-mod moving;
 mod names;
 mod playbook;
 mod probes;
-pub mod questions;
+pub mod queries;
+mod readdressing;
 mod readiness;
 mod render;
 mod rollout;
@@ -31,7 +32,6 @@ mod system;
 mod task;
 mod time_servers;
 mod unit_names;
-mod vitals;
 
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -39,12 +39,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::component::Rule;
 use crate::file_tree::FileTree;
 use crate::literal::{Cidr, HostName, Name};
+use crate::localization::Words;
 use crate::model::{Identity, Inventory, TargetFeature};
 use crate::plan::{Act, Index, Member, Plan, Platform, Symbol, Text};
 use crate::targets::compose::{self, Container, Sudo, command};
 use crate::targets::tls::floating;
 use crate::targets::{Access, BookStep, Kept, Names, SecretCopies, Target, each, shell};
-use crate::words::Words;
 
 pub use rollout::quoted;
 pub use task::Trouble;
@@ -255,7 +255,7 @@ impl Target for Hosts {
     }
 
     fn moves(&self, plan: &Plan) -> Vec<BookStep> {
-        moving::steps(plan)
+        readdressing::steps(plan)
     }
 
     fn secrets(&self) -> SecretCopies {

@@ -12,7 +12,7 @@ use crate::targets::hosts::machine::machines;
 use crate::targets::hosts::symbols::fill;
 use crate::targets::hosts::time_servers::TimeServers;
 use crate::targets::hosts::{
-    apply, differences, inside, names, playbook, probes, readiness, rollout, ssh_config, system,
+    apply, bridge_network, drift, names, playbook, probes, readiness, rollout, ssh_config, system,
 };
 use crate::yaml::{Node, map, seq};
 
@@ -23,7 +23,7 @@ pub(super) fn render(plan: &Plan) -> FileTree {
     let firewall = Firewall::of(plan, &time_servers);
     let fill = |member: &Member, symbol: &Symbol| fill(&index, member, symbol);
     let mut services = Services::new();
-    let mut scripts = differences::scripts(plan, &index);
+    let mut scripts = drift::scripts(plan, &index);
     let mut probes = probes::scripts(plan, &index);
     let names = names::lines(plan, &machines);
     let mut rollouts = rollout::Scripts::new(plan, &names);
@@ -43,7 +43,7 @@ pub(super) fn render(plan: &Plan) -> FileTree {
             system.put("etc/nftables.conf", rules);
         }
         if let Some(script) = scripts.remove(host) {
-            files.put(differences::SCRIPT, File::text(script));
+            files.put(drift::SCRIPT, File::text(script));
         }
         if let Some(script) = probes.remove(host) {
             files.put(probes::SCRIPT, script);
@@ -93,8 +93,8 @@ fn host_tree(
             beside: &beside,
             delivery: Delivery::InPlace,
         };
-        let network = match inside::is_inside(workload) {
-            true => inside::connection(workload, member),
+        let network = match bridge_network::is_inside(workload) {
+            true => bridge_network::connection(workload, member),
             false => map([("network_mode", "host")]),
         };
         (deployed, with_names(network, workload, member, fill))
@@ -103,8 +103,8 @@ fn host_tree(
     let deployed = deployed.inspect(|(own, _)| scripts.add(own)).collect();
     scripts.put(&mut tree);
     let mut workloads = members.iter().map(|(workload, _)| workload);
-    let networks = match workloads.any(|workload| inside::is_inside(workload)) {
-        true => inside::network(plan),
+    let networks = match workloads.any(|workload| bridge_network::is_inside(workload)) {
+        true => bridge_network::network(plan),
         false => Node::empty_map(),
     };
     let file = "docker-compose.yml";
@@ -128,7 +128,7 @@ fn with_names(
     let names = names.map(|(name, address)| format!("{name}:{address}"));
     let names = names.map(|entry| Text::fill(&entry, |symbol| fill(member, symbol)));
     // Docker then no longer copies the host's file, and programs in Java fail if their own hostname does not resolve.
-    let hostname = (!inside::is_inside(workload)).then(|| member.host.to_string());
+    let hostname = (!bridge_network::is_inside(workload)).then(|| member.host.to_string());
     let own = hostname.as_ref();
     let own = own.map(|name| format!("{name}:{}", member.address));
     // Two placeholders may stand for the same host, and Compose refuses an entry that is repeated.

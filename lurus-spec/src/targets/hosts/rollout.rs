@@ -12,7 +12,7 @@ use crate::plan::{Member, Plan, Workload, told_by_tasks};
 use crate::targets::compose::{CHECK_IMAGES, Container, ServiceKind};
 use crate::targets::hosts::machine::Machine;
 use crate::targets::hosts::{Hosts, baseline, images, names, state, task};
-use crate::targets::{packet_filter, shell};
+use crate::targets::{nftables, shell};
 use crate::template;
 
 /// The name of the script in the folder of a host.
@@ -203,7 +203,7 @@ fn common(plan: &Plan, names: &str) -> Common {
         applied: state::APPLIED,
         health: super::state::HEALTH,
         daemon: digest(baseline::engine(plan).as_bytes()),
-        firewall_unit: packet_filter::unit_path(plan.identity()),
+        firewall_unit: nftables::unit_path(plan.identity()),
         described,
         loaded,
         told: told_by_tasks(plan.identity()).to_string(),

@@ -4,7 +4,7 @@
 
 use crate::plan::Plan;
 use crate::targets::compose::{ObservedContainer, all_at_once};
-use crate::targets::hosts::questions::Questions;
+use crate::targets::hosts::queries::Questions;
 use crate::targets::hosts::{Hosts, task};
 use crate::targets::shell;
 

@@ -3,14 +3,14 @@
 use crate::literal::Name;
 use crate::model::public::bracketed;
 use crate::plan::{Index, Member, Symbol};
-use crate::targets::hosts::inside;
-use crate::targets::referred::port;
+use crate::targets::hosts::bridge_network;
+use crate::targets::referents::port;
 
 pub(super) fn fill(index: &Index<'_>, member: &Member, symbol: &Symbol) -> String {
     let beside = |workload: &Name, port: &str| index.here(workload, port, &member.host);
     let is_inside = || {
         let own = index.member(&member.name);
-        own.is_some_and(|(workload, _)| inside::is_inside(workload))
+        own.is_some_and(|(workload, _)| bridge_network::is_inside(workload))
     };
     match symbol {
         Symbol::OwnName => member.name.as_str().to_owned(),

@@ -10,7 +10,9 @@ use crate::literal::HostName;
 use crate::plan::{KernelSetting, Member, Plan, Symbol, Workload};
 use crate::targets::hosts::machine::{Machine, Machines};
 use crate::targets::hosts::time_servers::TimeServers;
-use crate::targets::hosts::{Hosts, baseline, differences, inside, journal, names, rollout, task};
+use crate::targets::hosts::{
+    Hosts, baseline, bridge_network, drift, journal, names, rollout, task,
+};
 use crate::targets::{BookStep, copied};
 use crate::yaml::{Node, document, map, seq};
 
@@ -25,7 +27,7 @@ pub(super) fn trees(
     let kernel = format!("etc/sysctl.d/60-{project}.conf");
     let mut wanted = wanted(plan);
     let usual = settings(plan, BTreeMap::new());
-    let (tells, checks) = (differences::files(plan), super::readiness::files(plan));
+    let (tells, checks) = (drift::files(plan), super::readiness::files(plan));
     move |host, machine| {
         let mut tree = FileTree::default();
         for service in &machine.services {
@@ -171,7 +173,7 @@ fn low_port(workload: &Workload, member: &Member) -> Option<KernelSetting> {
     let has_own = workload.kernel.iter().any(|own| own.key == LOW_PORTS);
     let ports = member.ports.iter().map(|port| port.port.get());
     let lowest = ports.min().filter(|port| *port < 1024)?;
-    (!has_own && !inside::is_inside(workload)).then(|| KernelSetting {
+    (!has_own && !bridge_network::is_inside(workload)).then(|| KernelSetting {
         key: LOW_PORTS,
         value: lowest.to_string(),
         why: "Lets members listen on this port and above without root or a capability.",

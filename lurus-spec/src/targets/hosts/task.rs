@@ -7,13 +7,13 @@
 use std::collections::BTreeSet;
 
 use crate::file_tree::{File, header};
+use crate::localization::Words;
 use crate::plan::{
     Act, Choice, Cost, EXIT_STATUS, Kind, Member, Plan, Runs, Schedule, Workload, told_by_tasks,
 };
 use crate::targets::hosts::Hosts;
 use crate::targets::hosts::machine::Machine;
 use crate::targets::{copied, shell};
-use crate::words::Words;
 
 #[derive(Clone, Copy)]
 struct Task<'a> {

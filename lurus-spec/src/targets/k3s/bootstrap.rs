@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 
 use crate::file_tree::{File, Impact, header};
 use crate::literal::Ip;
+use crate::localization::Words;
 use crate::model::Host;
 use crate::plan::{Cost, Plan};
 use crate::targets::k3s::address::DOMAIN;
@@ -15,9 +16,8 @@ use crate::targets::k3s::fields::ZONE_LABEL;
 use crate::targets::k3s::ranges::{self, Ranges};
 use crate::targets::k3s::topology::{API_PORT, Nodes};
 use crate::targets::k3s::traefik;
-use crate::targets::k3s::{edge, firewall, room};
-use crate::targets::{copied, packet_filter};
-use crate::words::Words;
+use crate::targets::k3s::{edge, firewall, host_reserves};
+use crate::targets::{copied, nftables};
 use crate::yaml::{Node, document, documents, seq};
 
 /// The file with the token that hosts use to join.
@@ -77,9 +77,9 @@ pub(super) fn files(plan: &Plan) -> Vec<(String, File)> {
         config.impact.keys.insert("cluster-cidr".to_owned(), danger);
         let reload = Cost::Reload("nft -f /etc/nftables.conf".to_owned());
         let filter = with_cost(firewall::render(plan, &nodes, host), reload);
-        let unit = packet_filter::unit(plan.identity());
+        let unit = nftables::unit(plan.identity());
         let unit = with_cost(unit, copied("systemctl daemon-reload"));
-        let unit_path = packet_filter::unit_path(plan.identity());
+        let unit_path = nftables::unit_path(plan.identity());
         let folder = format!("bootstrap/{}", host.name);
         files.extend([
             (format!("{folder}/etc/rancher/k3s/config.yaml"), config),
@@ -114,7 +114,7 @@ fn node(nodes: &Nodes<'_>, host: &Host, ip: Ip) -> Node {
         .with("node-ip", ip.to_string())
         .with_filled("node-label", seq(labels))
         // The remaining memory is for pods. Kubernetes places no pod where its limit does not fit.
-        .with("kubelet-arg", seq(room::kept_back(nodes, host)))
+        .with("kubelet-arg", seq(host_reserves::kept_back(nodes, host)))
 }
 
 /// All settings after the address of the host must be equal on all servers: K3S refuses a server with different values.

@@ -9,12 +9,12 @@ use crate::plan::{Edge, Plan, Platform as _, Workload};
 use crate::report::{Origin, Report};
 use crate::targets::k3s::edge::{ENDS, ONCE};
 use crate::targets::k3s::fields::identity;
-use crate::targets::k3s::fill::Filler;
 use crate::targets::k3s::findings::{omit, origin, unsayable};
 use crate::targets::k3s::ranges::{self, Ranges};
+use crate::targets::k3s::symbols::Filler;
 use crate::targets::k3s::tls::is_tls;
 use crate::targets::k3s::topology::{IMAGE, Nodes, Release};
-use crate::targets::k3s::{K3s, name, room, user};
+use crate::targets::k3s::{K3s, host_reserves, name, user};
 
 pub(super) const RULES: &[Rule] = &[
     CANNOT_GIVE,
@@ -23,10 +23,10 @@ pub(super) const RULES: &[Rule] = &[
     FOUNDED,
     ONCE,
     ENDS,
-    super::outside::CLIENT_ADDRESSES,
-    super::outside::OUTGOING_CALLS,
-    room::PORTS,
-    room::MEMORY,
+    super::external_traffic::CLIENT_ADDRESSES,
+    super::external_traffic::OUTGOING_CALLS,
+    host_reserves::PORTS,
+    host_reserves::MEMORY,
     super::firewall::EXPOSED,
 ];
 

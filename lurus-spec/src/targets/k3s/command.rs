@@ -8,8 +8,8 @@ use crate::plan::{Act, Kind, Member, Plan, Text, Workload};
 use crate::targets::access::{Access, input, tail};
 use crate::targets::k3s::address::{is_deployment, namespace_of, pod};
 use crate::targets::k3s::fields::{HOST_FIELD, MEMBER};
-use crate::targets::k3s::fill::Filler;
 use crate::targets::k3s::part::{Part, parts};
+use crate::targets::k3s::symbols::Filler;
 use crate::targets::k3s::{K3s, script};
 use crate::targets::shell;
 

@@ -1,7 +1,7 @@
 //! Paths that the edge refuses. An Ingress cannot answer by itself, so they get one of their own, which admits no client.
 
 use crate::component::Rule;
-use crate::plan::spelling::{self, Spellings};
+use crate::plan::ambiguous_paths::{self, Spellings};
 use crate::plan::{DeniedPath, Edge, Plan, ServedName};
 use crate::report::Report;
 use crate::yaml::{Node, map, seq};
@@ -28,7 +28,7 @@ pub(super) fn paths(plan: &Plan, name: &ServedName) -> Vec<String> {
         spellings.deny(path);
     }
     let misspelled = spellings.refusals().into_iter().map(|one| one.pattern);
-    let all = [spelling::dot_segments()].into_iter();
+    let all = [ambiguous_paths::dot_segments()].into_iter();
     let all = all.chain(DeniedPath::patterns(denied)).chain(misspelled);
     // Kubernetes wants each path to begin with a slash, which `{0}` takes back.
     all.map(|pattern| format!("/{{0}}(?i)^(?:{pattern})"))
@@ -42,7 +42,7 @@ pub(super) fn check(rule: &Rule, plan: &Plan, edge: &Edge, report: &mut Report) 
             let refusing = of(plan, name).iter().find_map(|denied| {
                 let (DeniedPath::Exact(path) | DeniedPath::Prefix(path)) = denied;
                 let is_exact = matches!(denied, DeniedPath::Exact(_));
-                let among = spelling::routes_among_spellings(path, is_exact, &[&route.path]);
+                let among = ambiguous_paths::routes_among_spellings(path, is_exact, &[&route.path]);
                 (!among.is_empty()).then_some(path)
             });
             report.extend(refusing.map(|path| {

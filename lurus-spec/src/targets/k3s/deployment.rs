@@ -7,15 +7,15 @@ use serde_json::Value;
 use crate::plan::Plan;
 use crate::targets::k3s::address::{is_deployment, pod};
 use crate::targets::k3s::fields::{MEMBER, int};
+use crate::targets::k3s::host_reserves;
 use crate::targets::k3s::metadata::{of_group, selector};
 use crate::targets::k3s::pod::Template;
-use crate::targets::k3s::room;
 use crate::yaml::{Node, map};
 
 pub(super) fn deployment(plan: &Plan, template: &Template<'_>) -> Node {
     let workload = template.workload;
     // On full hosts, an old pod has to make room.
-    let unavailable = u64::from(!room::fits_one_more(plan, workload));
+    let unavailable = u64::from(!host_reserves::fits_one_more(plan, workload));
     let pace = map([("maxSurge", int(1)), ("maxUnavailable", int(unavailable))]);
     // The first new pod also waits for the migrations.
     let awaited = plan.migrations().filter(|(own, _)| workload.awaits(own));

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use crate::file_tree::TextImpact;
 use crate::plan::{ConfigDir, ConfigFile, Member, Symbol, Workload};
+use crate::targets::file_content::written;
 use crate::targets::k3s::address::pod;
-use crate::targets::k3s::fill::Filler;
-use crate::targets::written::written;
+use crate::targets::k3s::symbols::Filler;
 
 /// The folder of a member among files that differ from member to member.
 pub(super) fn own_folder(workload: &Workload, member: &Member) -> String {

@@ -4,8 +4,8 @@ use crate::literal::Name;
 use crate::plan::{Member, Platform as _, Symbol, Text, Workload};
 use crate::report::Origin;
 use crate::targets::k3s::K3s;
-use crate::targets::k3s::fill::{Filler, of_files};
 use crate::targets::k3s::part::parts;
+use crate::targets::k3s::symbols::{Filler, of_files};
 
 /// Where a workload is described.
 pub(super) fn origin(workload: &Workload) -> Option<Origin> {

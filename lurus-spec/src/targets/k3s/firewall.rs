@@ -14,7 +14,7 @@ use crate::report::Report;
 use crate::targets::k3s::monitor;
 use crate::targets::k3s::ranges::Ranges;
 use crate::targets::k3s::topology::{API_PORT, KUBELET, Nodes, STORE};
-use crate::targets::packet_filter::{Accept, Callers, PacketFilter, Packets, Sources};
+use crate::targets::nftables::{Accept, Callers, PacketFilter, Packets, Sources};
 
 /// The pod network between hosts, over UDP.
 const TUNNEL: Port = Port::constant(8472);

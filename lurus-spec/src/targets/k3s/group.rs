@@ -10,10 +10,10 @@ use crate::plan::{Kind, Outside, Plan, PortName, Workload};
 use crate::targets::k3s::address::{any, has_fixed, outside, pod, ready};
 use crate::targets::k3s::controller::{budget, controller};
 use crate::targets::k3s::fields::{MEMBER, ports};
-use crate::targets::k3s::fill::Filler;
 use crate::targets::k3s::metadata::{POD_NAME, named_of_group, of_group, selected};
 use crate::targets::k3s::part::{Part, parts};
 use crate::targets::k3s::pod::Template;
+use crate::targets::k3s::symbols::Filler;
 use crate::targets::k3s::{election, middleware, monitor, network};
 use crate::yaml::{Node, map, seq};
 

@@ -3,9 +3,9 @@
 
 use crate::plan::{Kind, Plan, RoleHolder, Workload};
 use crate::targets::k3s::address::{self, is_deployment, namespace};
-use crate::targets::k3s::entrance::helper;
 use crate::targets::k3s::metadata::object;
 use crate::targets::k3s::pod::Template;
+use crate::targets::k3s::task_wrapper::helper;
 use crate::targets::migration::MIGRATION;
 use crate::yaml::{Node, map, seq};
 

@@ -9,8 +9,8 @@ use crate::literal::{AbsPath, Size};
 use crate::plan::{Tls, checked};
 use crate::targets::k3s::address::pod;
 use crate::targets::k3s::fields::{HOST_FIELD, bytes, certificate};
-use crate::targets::k3s::fill::{OWN_HOST, OWN_NAME};
 use crate::targets::k3s::pod::Template;
+use crate::targets::k3s::symbols::{OWN_HOST, OWN_NAME};
 use crate::targets::k3s::tls::secret;
 use crate::yaml::{Node, map, seq};
 

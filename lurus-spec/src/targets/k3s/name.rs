@@ -10,10 +10,10 @@ use crate::plan::{Kind, Plan, Platform as _, Workload};
 use crate::report::{Origin, Report};
 use crate::targets::k3s::address::{any, fixed, has_fixed, outside, pod, ready};
 use crate::targets::k3s::fields::datagrams;
-use crate::targets::k3s::fill::Filler;
 use crate::targets::k3s::findings::{omit, origin, unsayable};
 use crate::targets::k3s::part::parts;
 use crate::targets::k3s::pod::Template;
+use crate::targets::k3s::symbols::Filler;
 use crate::targets::k3s::{K3s, backend, election};
 
 pub(super) const TAKEN: Rule = Rule {

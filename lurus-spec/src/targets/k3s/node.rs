@@ -11,10 +11,10 @@ use crate::literal::{HostName, Ip};
 use crate::plan::{Kind, Plan, Schedule, UTC};
 use crate::targets::k3s::address;
 use crate::targets::k3s::bootstrap::TOKEN;
-use crate::targets::k3s::recipe::recipes;
+use crate::targets::k3s::dockerfile::recipes;
 use crate::targets::k3s::topology::{Nodes, Release};
 use crate::targets::k3s::{K3s, edge, storage};
-use crate::targets::{packet_filter, shell};
+use crate::targets::{nftables, shell};
 
 /// How many seconds K3S may take to install or restart. Its unit has no limit, and a host that is refused waits forever.
 const START_LIMIT: u64 = 900;
@@ -118,7 +118,7 @@ impl K3s {
                 "ssh {host} 'sudo sh -c \"command -v curl && command -v nft || {{ {packages}; }}\"'"
             ),
             script::call(plan, host, &["keep_firewall"]),
-            put(plan, host, &packet_filter::unit_path(plan.identity())),
+            put(plan, host, &nftables::unit_path(plan.identity())),
             format!(
                 "ssh {host} 'sudo tee {file}.new > /dev/null && sudo nft -f {file}.new && sudo setsid -f sh -c \"{back}\" > /dev/null 2>&1' < {}{file}",
                 folder(plan, host)

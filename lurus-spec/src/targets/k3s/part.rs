@@ -1,7 +1,7 @@
 //! Splits a group into the parts that can share one template of pods.
 
 use crate::plan::{Member, Symbol, Workload};
-use crate::targets::k3s::fill::of_template;
+use crate::targets::k3s::symbols::of_template;
 
 /// The label of the pods of one part of a group.
 pub(super) const PART: &str = "part";

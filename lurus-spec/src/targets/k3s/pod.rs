@@ -16,9 +16,9 @@ use crate::targets::k3s::fields::{
     HOST_LABEL, LEAST, MEMBER, SECRETS, ZONE_LABEL, identity, on_hosts, resources, restricted,
     sockets, whole_seconds,
 };
-use crate::targets::k3s::fill::{Filler, OWN_NAME, Reference, Templated};
 use crate::targets::k3s::metadata::{labels, selector};
 use crate::targets::k3s::part::{PART, Part};
+use crate::targets::k3s::symbols::{Filler, OWN_NAME, Reference, Templated};
 use crate::yaml::{Node, map, seq};
 
 /// The template of the pods of a workload, with the values that are computed once for it.

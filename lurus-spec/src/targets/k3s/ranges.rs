@@ -7,11 +7,11 @@ use std::collections::BTreeSet;
 
 use crate::component::Rule;
 use crate::literal::{Cidr, Ip};
+use crate::localization::Words;
 use crate::model::{Inventory, Network};
 use crate::plan::{Outside, Plan, Platform as _};
 use crate::report::{Origin, Report};
 use crate::targets::k3s::K3s;
-use crate::words::Words;
 
 /// The addresses that K3S assigns.
 #[derive(Clone, Copy, Debug)]

@@ -7,10 +7,10 @@ use crate::literal::Name;
 use crate::plan::{Cost, Edge, Plan, Symbol, Workload};
 use crate::targets::k3s::address::{self, host_namespace, is_deployment, namespace};
 use crate::targets::k3s::bootstrap;
-use crate::targets::k3s::fill::{Filler, of_files, of_template};
+use crate::targets::k3s::dockerfile::recipes;
 use crate::targets::k3s::metadata::head;
 use crate::targets::k3s::pod::Template;
-use crate::targets::k3s::recipe::recipes;
+use crate::targets::k3s::symbols::{Filler, of_files, of_template};
 use crate::targets::k3s::topology::Release;
 use crate::targets::k3s::{
     acme, edge, flux, group, middleware, migration, network, node, ownership, script, storage,

@@ -1,10 +1,10 @@
 //! The container settings that no pod of a `restricted` namespace can have.
 
+use crate::localization::listed;
 use crate::plan::Plan;
 use crate::report::Report;
 use crate::targets::k3s::check::CANNOT_GIVE;
 use crate::targets::k3s::findings::{omit, origin};
-use crate::words::listed;
 
 const STANDARD: &str = "the pod security standard `restricted` forbids it";
 

@@ -6,8 +6,8 @@ use serde::Serialize;
 
 use crate::plan::Plan;
 use crate::targets::k3s::address::{self, is_deployment, namespace};
-use crate::targets::k3s::fill::OWN_NAME;
 use crate::targets::k3s::storage;
+use crate::targets::k3s::symbols::OWN_NAME;
 use crate::targets::shell;
 use crate::template;
 
@@ -48,7 +48,7 @@ pub(super) fn scripts(plan: &Plan) -> Vec<(&'static str, String)> {
         mark: identity.mark("stopped"),
         variable: format!("{}{OWN_NAME}", identity.reserved()),
         eraser: address::chosen_class(plan)
-            .map_or_default(|_| super::entrance::shell(plan).to_string()),
+            .map_or_default(|_| super::task_wrapper::shell(plan).to_string()),
     };
     let mut templates = vec![(PATH, TEMPLATE)];
     if plan.workloads.iter().any(|own| is_deployment(plan, own)) {

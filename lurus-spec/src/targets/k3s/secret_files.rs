@@ -1,8 +1,8 @@
 //! Files with secrets: an init container fills their templates into a volume in memory, so the program's image needs no shell.
 
 use crate::plan::{FileMount, checked};
-use crate::targets::k3s::entrance::helper;
 use crate::targets::k3s::pod::Template;
+use crate::targets::k3s::task_wrapper::helper;
 use crate::yaml::{Node, map, seq};
 
 const VOLUME: &str = "secret-files";

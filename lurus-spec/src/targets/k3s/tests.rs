@@ -2,10 +2,10 @@ use std::collections::BTreeSet;
 
 use super::K3s;
 use super::address::fixed;
-use super::fill::{Filler, Reference};
-use super::recipe::recipes;
-use super::room::kept_back;
+use super::dockerfile::recipes;
+use super::host_reserves::kept_back;
 use super::script::{Script, TEMPLATE};
+use super::symbols::{Filler, Reference};
 use super::topology::{Nodes, Release};
 use crate::component::Cluster;
 use crate::file_tree::TreePath;

@@ -2,7 +2,7 @@
 
 use crate::file_tree::FileTree;
 use crate::plan::{Plan, Symbol, Workload};
-use crate::targets::local::engine::{Engine, file_name};
+use crate::targets::local::docker_host::{Engine, file_name};
 use crate::targets::local::{Local, WHOLE};
 use crate::targets::migration::script;
 use crate::targets::{compose, shell};

@@ -5,7 +5,7 @@
 
 mod address;
 mod check;
-mod engine;
+mod docker_host;
 pub mod machine;
 mod migration;
 mod render;
@@ -16,16 +16,16 @@ mod state;
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use self::engine::Engine;
+use self::docker_host::Engine;
 use crate::component::Rule;
 use crate::file_tree::FileTree;
 use crate::literal::{Cidr, Name, Port};
+use crate::localization::Words;
 use crate::model::{Identity, Inventory, TargetFeature};
 use crate::plan::{Act, Member, Plan, Platform, PortName, Symbol, Text};
 use crate::targets::compose::{self, command};
 use crate::targets::migration::by_hand;
 use crate::targets::{Access, BookStep, Kept, Names, SecretCopies, Target, each};
-use crate::words::Words;
 
 /// The name of the file that includes every stack; no stack may have it.
 const WHOLE: &str = "distributed";
@@ -73,7 +73,7 @@ impl Platform for Local {
 
 impl Target for Local {
     fn start_file(&self, _plan: &Plan) -> Option<String> {
-        Some(engine::file_name(WHOLE))
+        Some(docker_host::file_name(WHOLE))
     }
 
     fn summary(&self) -> Words {
@@ -203,6 +203,6 @@ fn path(plan: &Plan, stack: &str) -> String {
     format!(
         "generated/{}/local/{}",
         plan.folder,
-        engine::file_name(stack)
+        docker_host::file_name(stack)
     )
 }

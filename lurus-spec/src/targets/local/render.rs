@@ -7,7 +7,7 @@ use crate::literal::Name;
 use crate::plan::{Member, Plan, Symbol, Workload};
 use crate::targets::clients::{CLIENTS, clients};
 use crate::targets::compose::{Delivery, Deployed, Scripts, write};
-use crate::targets::local::engine::{Engine, file_name};
+use crate::targets::local::docker_host::{Engine, file_name};
 use crate::targets::local::{WHOLE, machine, secrets, startup};
 use crate::yaml::{Node, document, map, seq};
 

@@ -7,7 +7,7 @@ use crate::literal::Name;
 use crate::plan::{self, Kind, Member, Plan, Text, Workload};
 use crate::targets::compose::Helper;
 use crate::targets::local::WHOLE;
-use crate::targets::local::engine::Engine;
+use crate::targets::local::docker_host::Engine;
 use crate::targets::shell;
 use crate::yaml::{Node, map, seq};
 

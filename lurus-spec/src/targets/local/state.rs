@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::engine;
+use super::docker_host;
 use super::startup;
 use crate::literal::Name;
 use crate::plan::Plan;
@@ -17,7 +17,7 @@ pub(super) fn question(plan: &Plan, file: &str) -> String {
     stacks.retain(|stack| startup::start_order(plan, stack).is_some());
     let folder = file.rsplit_once('/').map_or(".", |(folder, _)| folder);
     for stack in &stacks {
-        let file = format!("{folder}/{}", engine::file_name(stack.as_str()));
+        let file = format!("{folder}/{}", docker_host::file_name(stack.as_str()));
         let [_, (_, of_stack)] = of_project(plan, &file);
         services += &format!(" && {of_stack}");
     }

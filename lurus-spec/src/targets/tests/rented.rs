@@ -6,7 +6,7 @@ use crate::fixture::{NODES, Web, book, cluster, codes, file, in_pods, plan, with
 use crate::literal::Cidr;
 use crate::model::{Host, Inventory, Network};
 use crate::plan::checked;
-use crate::record::Record;
+use crate::settings::Record;
 
 fn web() -> Cluster {
     let mut cluster = cluster();

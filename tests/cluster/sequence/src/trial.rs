@@ -5,13 +5,13 @@ mod disturbance;
 mod effects;
 mod lock;
 mod majority;
+mod overload;
 mod pause;
 mod power;
 mod prediction;
 mod rebuild;
 mod rented;
 mod stops;
-mod strain;
 mod terminal;
 mod timelines;
 

@@ -17,7 +17,7 @@ use lurus_spec::yaml;
 
 use super::site::hosts;
 use super::{COMPOSE, PROVIDED};
-use crate::book::Line;
+use crate::runbook::Line;
 
 /// A description whose files are written, with their secrets.
 pub(super) struct Described {

@@ -9,10 +9,10 @@ use anyhow::Result;
 
 use super::Field;
 use crate::lane;
-use crate::patience::{self, INTERVAL};
 use crate::remote::{self, Ask};
-use crate::score::show;
+use crate::results::show;
 use crate::service::Service;
+use crate::wait::{self, INTERVAL};
 
 /// The faults of a host.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -67,7 +67,7 @@ impl Field {
             let mut others = self.lanes.iter().filter(|lane| !lane.is_on(host));
             others.try_for_each(|lane| lane.must(|ledger| ledger.answers_since(dead)))
         };
-        let over = patience::until("the other hosts work", bound, INTERVAL / 5, answered).await;
+        let over = wait::until("the other hosts work", bound, INTERVAL / 5, answered).await;
         let title =
             format!("the other hosts work, and requests from outside get an answer ({step})");
         self.score.check("", &title, over);
@@ -97,7 +97,7 @@ impl Field {
         let project = &self.projects[host];
         let what = format!("{host} is ready");
         let ready = async || project.all_ready().await;
-        let ready = patience::until(&what, bound, INTERVAL, ready).await;
+        let ready = wait::until(&what, bound, INTERVAL, ready).await;
         let title = format!("every service of {host} is ready again ({step})");
         self.score.check("", &title, ready);
         let event = "its services are ready again";

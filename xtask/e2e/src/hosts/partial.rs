@@ -9,12 +9,12 @@ use super::Field;
 use super::fault::Fault;
 use super::injection::{Failure, Injection};
 use crate::lane::{self, Lane};
-use crate::patience::{self, INTERVAL};
 use crate::remote::{Agent, Ask};
-use crate::score::show;
+use crate::results::show;
 use crate::service::Service;
 use crate::service::postgres::RECONNECTING;
 use crate::table::table;
+use crate::wait::{self, INTERVAL};
 
 /// When `status` is asked: before a failover has removed the cause.
 const ASKED: Duration = Duration::from_secs(3);
@@ -176,7 +176,7 @@ impl Field {
         let (bound, repaired) = (self.options.bounds.rejoin, Instant::now());
         self.wait_whole(bound, None).await?;
         let what = format!("all writes and requests succeed again ({step})");
-        patience::until(&what, bound, INTERVAL, async || {
+        wait::until(&what, bound, INTERVAL, async || {
             lane::recovered(&self.lanes, repaired)
         })
         .await

@@ -11,9 +11,9 @@ use lurus_spec::targets::hosts::Hosts;
 
 use super::change::{Change, Described};
 use super::{COMPOSE, Field};
-use crate::book::{RunbookStep, steps};
 use crate::lane;
-use crate::patience::{self, INTERVAL};
+use crate::runbook::{RunbookStep, steps};
+use crate::wait::{self, INTERVAL};
 
 impl Field {
     /// Brings the hosts to a description, but for what this test does not start or cannot see.
@@ -92,7 +92,7 @@ impl Field {
                 true => self.options.bounds.up,
                 false => self.options.bounds.others * 4,
             };
-            patience::until(&what, bound, INTERVAL, async || {
+            wait::until(&what, bound, INTERVAL, async || {
                 self.shell.does(&step).await
             })
             .await?;

@@ -10,7 +10,7 @@ use anyhow::{Context as _, Result, ensure};
 use lurus_spec::literal::{Cidr, Ip};
 use lurus_spec::plan::{Member, Outside, Plan};
 
-use super::part::Part;
+use super::subset::Part;
 
 /// The name of the machine outside of the cluster.
 pub(super) const CLIENT: &str = "client";

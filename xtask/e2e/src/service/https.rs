@@ -3,7 +3,7 @@
 //!
 //! In: an entry of the contract. Out: the answers of applications, which are only ready while they reach their databases.
 
-mod neighbour;
+mod noisy_neighbour;
 
 use std::path::Path;
 use std::time::{Duration, Instant};

@@ -16,8 +16,8 @@ use futures_util::StreamExt;
 use super::{Alarm, Cause, CheckResult, Offer, Victim};
 use crate::contract::{self, Clients};
 use crate::ledger::Answer;
-use crate::patience;
 use crate::tls::{Following, Trust, Way};
+use crate::wait;
 
 #[derive(Clone)]
 pub struct JetStream {
@@ -184,7 +184,7 @@ impl JetStream {
         let consumer = consumer.map_err(|error| anyhow!(error))?;
         let mut found = Vec::new();
         // A new consumer may not be available on every server yet. The server then answers 503.
-        patience::until("the messages", MESSAGE, RETRY, async || {
+        wait::until("the messages", MESSAGE, RETRY, async || {
             let batch = consumer.batch().max_messages(100);
             let batch = batch.expires(Duration::from_secs(2)).messages().await;
             let mut batch = batch.map_err(|error| anyhow!(error))?;

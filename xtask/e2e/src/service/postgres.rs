@@ -5,10 +5,10 @@
 //! role, and the state of replication as Patroni or each member reports it. A committed row counts as acknowledged in synchronous
 //! mode, and otherwise only if no member is killed.
 
-mod crowd;
+mod connection_limits;
+mod endpoints;
 mod migration;
 mod replication;
-mod way;
 
 use std::time::Duration;
 
@@ -18,14 +18,14 @@ use tokio_postgres::types::Type;
 use tokio_postgres::{Client, Config, NoTls};
 use tokio_postgres_rustls::MakeRustlsConnect;
 
+use self::endpoints::{named, toward};
 use self::replication::{Cluster, ClusterMember, follower, leader, whole};
-use self::way::{named, toward};
 use super::{Alarm, Cause, CheckResult, Hazard, Offer, Victim};
 use crate::compose::{Inside, Project};
 use crate::contract::{self, AddressedMember, Clients, LocalAddress};
 use crate::ledger::Answer;
-use crate::patience::{self, INTERVAL};
 use crate::tls::{Following, Trust, Way};
+use crate::wait::{self, INTERVAL};
 
 pub struct Postgres {
     pub(super) entry: contract::Postgres,
@@ -133,7 +133,7 @@ impl Postgres {
             let title = format!("{component}: {role} reads from {source} through {through}");
             let what = "the rows are on a replica";
             let probe = async || self.read_replica(member.address, ways.len()).await;
-            steps.push((title, patience::until(what, REPLICA, INTERVAL, probe).await));
+            steps.push((title, wait::until(what, REPLICA, INTERVAL, probe).await));
         }
         steps
     }
@@ -366,7 +366,7 @@ impl Way for Door {
         let mut entries = clients.postgres.iter();
         let entry = entries.find(|entry| entry.component == self.component)?;
         let mut door = self.clone();
-        door.config.ssl_mode(way::mode(entry));
+        door.config.ssl_mode(endpoints::mode(entry));
         Some(door)
     }
 

@@ -24,8 +24,8 @@ use super::{Alarm, Cause, CheckResult, Offer, Victim};
 use crate::cache::{self, connection_info};
 use crate::contract::{self, AddressedMember, Clients};
 use crate::ledger::Answer;
-use crate::patience;
 use crate::tls::{Following, Trust, Way};
+use crate::wait;
 
 #[derive(Clone)]
 pub struct RedisCluster {
@@ -141,7 +141,7 @@ impl RedisCluster {
             }
         }
         let what = "the masters are back at their members";
-        patience::until(what, GIVE_BACK, Duration::from_millis(200), async || {
+        wait::until(what, GIVE_BACK, Duration::from_millis(200), async || {
             let now = self.masters_at().await?;
             let missing = masters.iter().filter(|address| !now.contains(address));
             ensure!(missing.count() == 0, "masters are at {now:?}");

@@ -8,7 +8,7 @@ use camino::{Utf8Path, Utf8PathBuf};
 use fs_err as fs;
 use lurus_spec::Compiled;
 use lurus_spec::file_tree::digest;
-use lurus_spec::record::Record;
+use lurus_spec::settings::Record;
 use walkdir::WalkDir;
 
 use super::term::{Edit, Term};

@@ -12,7 +12,7 @@ use lurus_spec::targets::k3s::K3s;
 use super::{Danger, Obstacle, Term};
 use crate::changes::cause::{components, owners};
 use crate::changes::effect::{ProjectFiles, Severity};
-use crate::changes::key::costs;
+use crate::changes::key_costs::costs;
 use crate::changes::objects::Objects;
 use crate::changes::resized::Earlier;
 use crate::changes::{Compose, by_place, compose_at, lines_at, relocated};

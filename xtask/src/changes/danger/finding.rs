@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use lurus_spec::component::ChangedDefault;
 use lurus_spec::model::OptionCost;
-use lurus_spec::record::{Change, Subject};
 use lurus_spec::report::{Diagnostic, Origin};
+use lurus_spec::settings::{Change, Subject};
 
 use super::files::Effects;
 use super::{Danger, Obstacle, allow, is_danger};

@@ -5,10 +5,10 @@ use lurus_spec::literal::{Duration, Image, Size};
 use lurus_spec::model::{OptionCost, Upgrade, VersionStep};
 use lurus_spec::plan::{Plan, Workload};
 use lurus_spec::product::rules::dangers::manual_steps;
-use lurus_spec::record::images::is_unreadable;
-use lurus_spec::record::resized::recorded;
-use lurus_spec::record::supposed::supposed_changes;
-use lurus_spec::record::{Change, Record, Subject};
+use lurus_spec::settings::hypothetical::supposed_changes;
+use lurus_spec::settings::images::is_unreadable;
+use lurus_spec::settings::resized::recorded;
+use lurus_spec::settings::{Change, Record, Subject};
 use lurus_spec::targets::Target as _;
 use lurus_spec::targets::k3s::K3s;
 

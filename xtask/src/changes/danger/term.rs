@@ -3,8 +3,8 @@
 use std::fmt;
 use std::str::FromStr;
 
-use lurus_spec::record::supposed::{current_values, supposed_changes};
-use lurus_spec::record::{Change, Record, Subject};
+use lurus_spec::settings::hypothetical::{current_values, supposed_changes};
+use lurus_spec::settings::{Change, Record, Subject};
 use serde_json::Value;
 
 use super::is_danger;

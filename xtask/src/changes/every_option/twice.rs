@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use lurus_spec::compile;
 use lurus_spec::prelude::Cluster;
-use lurus_spec::record::{NAME, Record};
+use lurus_spec::settings::{NAME, Record};
 
 use super::case::{BOOLEANS, Case, Text};
 use super::{calls, cases, number, rank};

@@ -8,7 +8,7 @@ use lurus_spec::markdown::{Block, Markdown, print};
 
 use super::sections::Section;
 use super::{ClusterReport, Report};
-use crate::changes::distinct::{Class, Edit, programs};
+use crate::changes::dedup::{Class, Edit, programs};
 use crate::changes::effect::Severity;
 use crate::repo::commit::Commit;
 use crate::system::terminal::count;

@@ -20,14 +20,14 @@
 //! | `order` | the order in which to update the hosts, as text |
 
 use anstream::adapter::strip_str;
-use lurus_spec::record::Change;
+use lurus_spec::settings::Change;
 use serde_json::{Value, json};
 
 use super::sections::kind_and_name;
 use super::{ClusterReport, Report};
 use crate::changes::danger::Danger;
-use crate::changes::distinct::Edit;
-use crate::changes::story::Price;
+use crate::changes::dedup::Edit;
+use crate::changes::impact::Price;
 use crate::repo::commit::Commit;
 
 impl Report {

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use lurus_spec::guarantees;
-use lurus_spec::record::{Change, NAME, Subject};
+use lurus_spec::settings::{Change, NAME, Subject};
 
 use super::{ClusterReport, Report, State, is_lurus_version};
 use crate::changes::danger::{Kind as DangerKind, allow, allow_written};

@@ -8,7 +8,7 @@ use lurus_spec::prelude::{
 };
 
 use super::*;
-use crate::changes::distinct::edits;
+use crate::changes::dedup::edits;
 use crate::fixture::template::{TEMPLATE, edited, placed};
 use crate::repo::sync::Before;
 

@@ -4,8 +4,8 @@ use anstyle::Style;
 
 use super::Report;
 use super::sections::Section;
-use crate::changes::distinct::{Class, Edit, programs};
-use crate::changes::story::{Overview, Price, fits};
+use crate::changes::dedup::{Class, Edit, programs};
+use crate::changes::impact::{Overview, Price, fits};
 use crate::system::terminal::{ERROR, GOOD, HEADING, count};
 
 impl Report {

@@ -18,7 +18,7 @@ use crate::Spec;
 use crate::backend::shell::{FUNCTIONS, Shell};
 use crate::observe::Observer;
 use crate::observe::drift;
-use crate::observe::vitals::Vitals;
+use crate::observe::health::Vitals;
 use crate::operations::rollout::{Extent, Options, Pass, Rollout};
 use crate::repo::change::Change;
 use crate::repo::commit::Checkout;

@@ -5,7 +5,7 @@ use std::process::{Command, Stdio};
 
 use fs_err as fs;
 use lurus_spec::Compiled;
-use lurus_spec::component::pushed::{is_pushed_pin, pushed_pin};
+use lurus_spec::component::pushed_images::{is_pushed_pin, pushed_pin};
 use lurus_spec::literal::{Image, Mirror};
 use lurus_spec::plan::Build;
 

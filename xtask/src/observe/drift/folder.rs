@@ -15,7 +15,7 @@ use walkdir::WalkDir;
 use super::{Finding, Kind, few, rollout};
 use crate::observe::facts::HostFacts;
 use crate::system::outcome::Failure;
-use crate::system::stray::is_stray;
+use crate::system::stray_files::is_stray;
 
 const SECRETS: &str = ".env";
 /// `rollout` puts this file of the whole cluster beside those of each host.

@@ -7,7 +7,7 @@ use lurus_spec::plan::{Act, Comparison, Member, Plan};
 
 use super::{Finding, Kind};
 use crate::observe::hosts::Observed;
-use crate::observe::question::literal;
+use crate::observe::query::literal;
 use crate::observe::reply::Reply;
 use crate::observe::{Observer, Question};
 use crate::system::target::On;

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use lurus_spec::plan::{Plan, Probe};
-use lurus_spec::record::NAME;
+use lurus_spec::settings::NAME;
 use lurus_spec::targets::compose::{ComposeFile, Container, ObservedContainer, digests};
 use lurus_spec::targets::hosts::Hosts;
-use lurus_spec::targets::hosts::questions::Questions;
+use lurus_spec::targets::hosts::queries::Questions;
 
 use super::group_of;
 use super::sums;

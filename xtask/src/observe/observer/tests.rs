@@ -50,7 +50,7 @@ fn a_round_is_one_call_and_a_silent_host_gets_only_the_first() {
         .roles
         .insert("pg-3".to_owned(), Answer::Unknown(why));
     let leaders = |anyway| {
-        crate::check::primaries::among(&observed, plan(), On::Hosts, anyway, plan().members())
+        crate::safety::primaries::among(&observed, plan(), On::Hosts, anyway, plan().members())
     };
     assert!(format!("{:?}", leaders(false)).contains("cannot tell whether pg-3 is the primary"));
     assert!(leaders(true).unwrap().contains("pg-1"));

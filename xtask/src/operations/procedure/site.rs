@@ -7,13 +7,13 @@ use lurus_spec::plan::automation::{Effect, Preflight, Values};
 use lurus_spec::targets::hosts::{Hosts, quoted};
 
 use super::Run;
-use crate::check::{Exception, Waivers};
 use crate::observe::journal::Journals;
 use crate::operations::rollout::{Extent, Options, Pass, Rollout, saved_images, uncommitted_files};
 use crate::repo::commit::Checkout;
 use crate::repo::description::{self, Warnings};
 use crate::run::Consent;
 use crate::run::journal::RESUMES;
+use crate::safety::{Exception, Waivers};
 use crate::secrets::{self, Absent, Scope, Scratch, guard};
 use crate::system::environment;
 use crate::system::outcome::{Failure, refuse};

@@ -9,13 +9,13 @@ use lurus_spec::plan::{Kind, Member};
 
 use super::{Run, restored, site};
 use crate::backend::shell::Shell;
-use crate::check::{CheckedPlan, State};
 use crate::observe::journal::{Attempt, Journals};
-use crate::observe::picks::Picker;
+use crate::observe::selectors::Picker;
 use crate::observe::{Observer, Topic};
-use crate::plan::procedure::{Outline, Procedure, Seen, is_rollout, label};
+use crate::planner::procedure::{Outline, Procedure, Seen, is_rollout, label};
 use crate::run::journal::JournalFiles;
 use crate::run::{Operation, Stopped};
+use crate::safety::{CheckedPlan, State};
 use crate::step::Stage;
 use crate::system::outcome::{Failure, refuse};
 use crate::system::remote;

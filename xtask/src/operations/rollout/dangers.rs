@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lurus_spec::record::resized::recorded;
-use lurus_spec::record::{NAME, Record, Subject};
+use lurus_spec::settings::resized::recorded;
+use lurus_spec::settings::{NAME, Record, Subject};
 use lurus_spec::targets::Target as _;
 use lurus_spec::targets::k3s::K3s;
 
@@ -11,11 +11,11 @@ use super::{Options, Rollout};
 use crate::changes::danger::{
     Consents, Danger, Obstacle, Term, allow_written, dangers, of_settings,
 };
-use crate::check::{Refusal, Risk, Waivers};
 use crate::observe::facts::HostFacts;
 use crate::observe::hosts::Observed;
-use crate::plan::rollout::compare::compare;
+use crate::planner::rollout::compare::compare;
 use crate::repo::commit::uncommitted;
+use crate::safety::{Refusal, Risk, Waivers};
 use crate::system::outcome::{Failure, refuse};
 use crate::system::target::On;
 use crate::system::terminal::{ERROR, WARNING, eprint};

@@ -7,8 +7,8 @@ use std::collections::BTreeSet;
 use camino::Utf8PathBuf;
 use fs_err as fs;
 use lurus_spec::plan::Workload;
-use lurus_spec::record::resized::recorded;
-use lurus_spec::record::{NAME, Subject};
+use lurus_spec::settings::resized::recorded;
+use lurus_spec::settings::{NAME, Subject};
 
 use super::{Options, Rollout};
 use crate::changes::danger::Consents;

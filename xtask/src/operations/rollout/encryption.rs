@@ -10,8 +10,8 @@ use lurus_spec::targets::encryption::{clients_before_authentication, states};
 use super::{Options, Rollout};
 use crate::observe::facts::HostFacts;
 use crate::observe::hosts::Observed;
-use crate::plan::encryption::{self, Pass};
-use crate::plan::placement;
+use crate::planner::encryption::{self, Pass};
+use crate::planner::placement;
 use crate::system::outcome::{Failure, refuse};
 use crate::system::target::On;
 

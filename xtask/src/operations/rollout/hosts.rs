@@ -5,17 +5,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use lurus_spec::literal::{Name, Size};
 
 use crate::backend::shell::Shell;
-use crate::check::{CheckedPlan, Exception, admission, removal};
 use crate::observe::departures::Departures;
 use crate::observe::facts::HostFacts;
-use crate::observe::former::{self, FormerHost};
+use crate::observe::former_hosts::{self, FormerHost};
 use crate::observe::hosts::Observed;
 use crate::observe::member_lists;
 use crate::observe::secrets::LocalSecrets;
 use crate::observe::{Observer, Question, Topic};
 use crate::operations::rollout::{Extent, Options, Rollout};
-use crate::plan::rollout::moving::{self, Moving};
-use crate::plan::rollout::{Differences, Planner, certificates};
+use crate::planner::rollout::moving::{self, Moving};
+use crate::planner::rollout::{Differences, Planner, certificates};
+use crate::safety::{CheckedPlan, Exception, admission, removal};
 use crate::system::outcome::Failure;
 use crate::system::outcome::refuse;
 use crate::system::remote::{self, each};
@@ -145,7 +145,7 @@ impl Rollout<'_> {
             .iter()
             .find(|host| !observed.is_machine(self.plan, host))
         {
-            let names = former::in_use(self.plan)
+            let names = former_hosts::in_use(self.plan)
                 .into_iter()
                 .chain(observed.former.iter().map(FormerHost::name));
             let (cluster, names) = (&self.plan.folder, Vec::from_iter(names).join(", "));
@@ -229,7 +229,8 @@ impl Rollout<'_> {
             }
         }
         let settings = observed.settings().into_iter().chain(&named);
-        let mut former = former::find(self.plan, &self.compiled.record, &observed.hosts, settings);
+        let mut former =
+            former_hosts::find(self.plan, &self.compiled.record, &observed.hosts, settings);
         let shell = self.shell_with(&former);
         let answers = each(&former, |host| {
             let is_left_out = self.without.iter().any(|name| name == host.name());
@@ -277,7 +278,8 @@ impl Rollout<'_> {
             On::K3s => &[Topic::System, Topic::Digests],
             On::Hosts | On::Local => TOPICS,
         };
-        let observer = Observer::new(self.plan, on, self.shell).only(former::in_use(self.plan));
+        let observer =
+            Observer::new(self.plan, on, self.shell).only(former_hosts::in_use(self.plan));
         let observed = observer.without(self.without).observe(topics);
         admission::must_answer(&observed, self.without)?;
         Ok(observed.hosts)

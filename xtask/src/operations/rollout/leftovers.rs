@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lurus_spec::record::complete::{LURUS_VERSION, leaf_changes};
-use lurus_spec::record::{Record, Subject};
+use lurus_spec::settings::full_diff::{LURUS_VERSION, leaf_changes};
+use lurus_spec::settings::{Record, Subject};
 
 use super::{Options, Rollout};
 use crate::observe::Observer;

@@ -21,19 +21,19 @@ use crate::backend::docker::{LocalProject, containers, last_health, last_lines};
 use crate::backend::drain;
 use crate::backend::runtime::{OnLocal, Runtime as _};
 use crate::backend::shell::Shell;
-use crate::check::local::{growth, versions};
-use crate::check::{CheckedPlan, Exception, Waivers, may_deploy, primaries, removal};
 use crate::observe::hosts::Observed;
 use crate::observe::journal;
 use crate::observe::{Observer, Question, Topic};
-use crate::plan::encryption::Pass;
-use crate::plan::local::{TIMEOUT, Up, WHEN};
+use crate::planner::encryption::Pass;
+use crate::planner::local::{TIMEOUT, Up, WHEN};
 use crate::repo::description::{self, Description, Warnings, clusters};
 use crate::repo::workspace::Workspace;
 use crate::run::lock::HostLock;
 use crate::run::{Consent, Runner};
+use crate::safety::local::{scale_out, versions};
+use crate::safety::{CheckedPlan, Exception, Waivers, may_deploy, primaries, removal};
 use crate::secrets::{self, Absent, Scope, Scratch};
-use crate::system::neighbours;
+use crate::system::arp_table;
 use crate::system::outcome::{Failure, Verdict, refuse};
 use crate::system::ports;
 use crate::system::status_line::StatusLine;
@@ -209,7 +209,7 @@ impl Deploy for Docker<'_> {
         let (cluster, options, shell) = (self.cluster, self.options, self.shell);
         let project = LocalProject::open(workspace, cluster)?;
         let files = Arc::new(project.files()?);
-        neighbours::warn(files.started().count());
+        arp_table::warn(files.started().count());
         if !options.only_shows {
             let built = match options.build {
                 true => project.build()?,
@@ -220,7 +220,7 @@ impl Deploy for Docker<'_> {
             }
         }
         let plan = &description.compiled[0].plans[Local.name()];
-        growth::check(plan, &project.answer("docker volume ls --quiet")?.out)?;
+        scale_out::check(plan, &project.answer("docker volume ls --quiet")?.out)?;
         let running = project.answer(&versions::list(plan))?.out;
         versions::check(&description.compiled[0], plan, &running)?;
         let present = containers(&files)?;

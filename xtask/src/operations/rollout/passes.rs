@@ -9,12 +9,12 @@ mod tests;
 use std::collections::BTreeSet;
 
 use self::files::Between;
-use crate::check::CheckedPlan;
-use crate::plan::encryption::Pass;
+use crate::planner::encryption::Pass;
 use crate::repo::description::Description;
 use crate::repo::workspace::Workspace;
 use crate::run::session::listing;
 use crate::run::{Operation, Phase, Runner, Stopped};
+use crate::safety::CheckedPlan;
 use crate::step::{Action, Stage};
 use crate::system::outcome::Failure;
 use crate::system::target::On;
@@ -105,7 +105,7 @@ impl<'a> Passes<'a> {
     }
 
     pub(crate) fn awaits_restore(&self) -> bool {
-        crate::plan::rollout::awaits_restore(self.phases[0].plan.stages())
+        crate::planner::rollout::awaits_restore(self.phases[0].plan.stages())
     }
 
     /// Whether no step is needed.

@@ -2,8 +2,8 @@
 
 mod copied;
 mod danger_tests;
-mod felt;
 mod moves;
+mod user_impact;
 
 use std::sync::Arc;
 
@@ -13,7 +13,7 @@ use lurus_spec::model::{Encryption, ImagePin, Inventory};
 use lurus_spec::plan::Member;
 use lurus_spec::plan::member_list::Listed;
 use lurus_spec::plan::{Kind, Workload};
-use lurus_spec::record::NAME;
+use lurus_spec::settings::NAME;
 use lurus_spec::targets::compose::{ComposeFile, ObservedContainer};
 use tempfile::TempDir;
 
@@ -21,7 +21,6 @@ use super::*;
 use crate::Spec;
 use crate::backend::answer::Answer;
 use crate::backend::shell::FUNCTIONS;
-use crate::check::Waivers;
 use crate::fixture::template::{
     TEMPLATE, WITH_CACHE_BACKUPS, assert_commands, assert_plan, edited, placed, placed_cluster,
     shell,
@@ -29,9 +28,10 @@ use crate::fixture::template::{
 use crate::observe::alerts::Alerts;
 use crate::observe::facts::group_of;
 use crate::observe::secrets::LocalSecrets;
-use crate::plan::rollout::Differences;
+use crate::planner::rollout::Differences;
 use crate::repo::sync::{Mode, sync};
 use crate::run::session::listing;
+use crate::safety::Waivers;
 use crate::step::Stage;
 
 /// A description with its generated files.
@@ -71,7 +71,7 @@ impl<'d> Commit<'d> {
     /// The hosts after a rollout of this commit.
     fn deployed(&self) -> Observed {
         let plan = self.hosts_plan();
-        let hosts = former::in_use(plan).into_iter();
+        let hosts = former_hosts::in_use(plan).into_iter();
         let lists = member_lists::stores(plan).map(|(group, _)| {
             (
                 group.name.clone(),
@@ -106,7 +106,7 @@ impl<'d> Commit<'d> {
             let facts = take(&host.addresses[0].ip.to_string()).unwrap_or_else(empty_host);
             observed.hosts.insert(host.name.to_string(), facts);
         }
-        observed.former = former::find(
+        observed.former = former_hosts::find(
             plan,
             &self.description.compiled[0].record,
             &observed.hosts,

@@ -6,12 +6,12 @@ use camino::Utf8Path;
 use lurus_spec::plan::Plan;
 
 use super::{Options, Rollout};
-use crate::check::{Refusal, Risk, exposure};
 use crate::observe::facts::HostFacts;
 use crate::observe::history::missing_commits;
 use crate::observe::hosts::Observed;
 use crate::repo::commit::uncommitted;
 use crate::repo::workspace::Workspace;
+use crate::safety::{Refusal, Risk, exposure};
 use crate::system::images::SavedImages;
 use crate::system::outcome::{Failure, refuse};
 use crate::system::target::On;

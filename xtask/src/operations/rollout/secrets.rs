@@ -9,12 +9,12 @@ use lurus_spec::plan::Plan;
 
 use super::{Options, Rollout};
 use crate::backend::shell::Shell;
-use crate::check::hosts::problems;
 use crate::observe::drift::{few, line_digests};
 use crate::observe::facts::HostFacts;
 use crate::observe::secrets::LocalSecrets;
 use crate::repo::workspace::Workspace;
-use crate::secrets::{self, Absent, Scope, Scratch, earlier, guard, logins, sealed};
+use crate::safety::hosts::problems;
+use crate::secrets::{self, Absent, Scope, Scratch, guard, logins, previous_values, sealed};
 use crate::system::outcome::{Failure, refuse};
 use crate::system::target::On;
 use crate::system::terminal::print;
@@ -117,7 +117,7 @@ impl Rollout<'_> {
             }
             if !secrets.differing(facts).is_empty() {
                 secrets.superseded =
-                    earlier::outdated(self.workspace, self.compiled, host, &facts.secrets)?;
+                    previous_values::outdated(self.workspace, self.compiled, host, &facts.secrets)?;
             }
             for path in facts.certificates.keys() {
                 if let Ok(bytes) = fs::read(folder.join("provided").join(path)) {

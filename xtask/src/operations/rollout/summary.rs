@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lurus_spec::record::{NAME, Record, Subject};
+use lurus_spec::settings::{NAME, Record, Subject};
 
 use super::{Options, Pass, Rollout};
 use crate::observe::facts::HostFacts;

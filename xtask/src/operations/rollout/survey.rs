@@ -8,7 +8,7 @@ use lurus_spec::model::Host;
 use lurus_spec::targets::hosts::Hosts;
 
 use super::Rollout;
-use crate::check::{Refusal, Risk, Waivers};
+use crate::safety::{Refusal, Risk, Waivers};
 use crate::system::outcome::{Failure, refuse};
 use crate::system::remote::each;
 

@@ -7,10 +7,10 @@ use std::collections::BTreeSet;
 use std::time::Instant;
 
 use super::{Rotation, numbered, steps, warning};
-use crate::check::CheckedPlan;
-use crate::plan::rotation::Planner;
-use crate::plan::rotation::certificates::{Certificates, Phase, Round, Work};
+use crate::planner::rotation::Planner;
+use crate::planner::rotation::certificates::{Certificates, Phase, Round, Work};
 use crate::run::{Consent, Operation, Stopped};
+use crate::safety::CheckedPlan;
 use crate::secrets::certificate::{Time, now};
 use crate::secrets::tls::{Store, Trial};
 use crate::step::Stage;

@@ -8,12 +8,12 @@ use lurus_spec::targets::k3s::K3s;
 
 use super::{Rotation, hosts_of, pods, warning};
 use crate::backend::answer::Answer;
-use crate::backend::served;
-use crate::check::primaries;
-use crate::check::rotation::{BEHIND, Situation, see_status};
+use crate::backend::served_certificates;
 use crate::observe::drift::line_digests;
 use crate::observe::hosts::Observed;
 use crate::observe::{Observer, Question, Topic};
+use crate::safety::primaries;
+use crate::safety::rotation::{BEHIND, Situation, see_status};
 use crate::secrets::certificate::now;
 use crate::system::outcome::Failure;
 use crate::system::target::On;
@@ -81,9 +81,9 @@ impl Rotation<'_> {
             On::Local => {
                 for holder in holders {
                     let unroutable = holder.members.iter().filter(|member| {
-                        !served::lines(On::Local, plan, holder, member).is_empty()
+                        !served_certificates::lines(On::Local, plan, holder, member).is_empty()
                             && !seen.is_stopped(member)
-                            && ask(&served::local_address(plan, member))
+                            && ask(&served_certificates::local_address(plan, member))
                                 .is_ok_and(|address| address.trim().is_empty())
                     });
                     let names = Vec::from_iter(unroutable.map(|member| member.name.to_string()));

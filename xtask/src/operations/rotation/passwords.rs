@@ -11,12 +11,12 @@ use std::collections::BTreeSet;
 use lurus_spec::plan::Kind;
 
 use super::{Rotation, numbered, pods, steps, warning};
-use crate::check::CheckedPlan;
-use crate::check::rotation::Situation;
 use crate::observe::hosts::Observed;
-use crate::plan::rotation::passwords::Passwords;
-use crate::plan::rotation::{Change, Planner};
+use crate::planner::rotation::passwords::Passwords;
+use crate::planner::rotation::{Change, Planner};
 use crate::run::{Consent, Operation, Phase};
+use crate::safety::CheckedPlan;
+use crate::safety::rotation::Situation;
 use crate::secrets::rotation::Pending;
 use crate::step::Stage;
 use crate::system::outcome::Failure;

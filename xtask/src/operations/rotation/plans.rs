@@ -10,10 +10,10 @@ use lurus_spec::plan::Kind;
 use super::*;
 use crate::Spec;
 use crate::backend::shell::FUNCTIONS;
-use crate::check::Waivers;
 use crate::fixture::template::{TEMPLATE, assert_commands, assert_plan, shell};
 use crate::run::Operation as _;
 use crate::run::session::listing;
+use crate::safety::Waivers;
 use crate::secrets::{Absent, keep, tls};
 use crate::step::Stage;
 

@@ -5,20 +5,20 @@ use std::collections::{BTreeMap, BTreeSet};
 use lurus_spec::plan::Kind;
 
 use super::commit::Commit;
-use super::world::World;
+use super::simulated_cluster::World;
 use crate::Spec;
-use crate::check::CheckedPlan;
 use crate::fixture::template::shell;
 use crate::observe::hosts::Observed;
 use crate::observe::secrets::LocalSecrets;
 use crate::operations::members::named;
 use crate::operations::rollout::{Options, Rollout};
-use crate::plan::encryption::Pass;
-use crate::plan::in_place::InPlace;
-use crate::plan::rollout::{Differences, Extent};
+use crate::planner::encryption::Pass;
+use crate::planner::in_place::InPlace;
+use crate::planner::rollout::{Differences, Extent};
 use crate::repo::commit::Checkout;
 use crate::repo::workspace::Workspace;
 use crate::run::Consent;
+use crate::safety::CheckedPlan;
 use crate::step::Instance;
 use crate::system::images::SavedImages;
 use crate::system::outcome::Failure;
@@ -151,7 +151,7 @@ impl Terminal {
         match &Vec::from_iter(line.split(' '))[..] {
             ["rollout", "shop", flags @ ..] => {
                 self.options.starts_empty = flags.contains(&"--start-empty");
-                self.options.waivers = crate::check::Waivers::of(flags.contains(&"--anyway"));
+                self.options.waivers = crate::safety::Waivers::of(flags.contains(&"--anyway"));
                 let hosts = flags.iter().filter(|word| !word.starts_with("--"));
                 self.rollout(run, commit, &Vec::from_iter(hosts.map(ToString::to_string)))
             }

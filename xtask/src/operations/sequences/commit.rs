@@ -12,12 +12,12 @@ use std::sync::{Arc, Mutex, OnceLock};
 use lurus_spec::model::Encryption;
 use lurus_spec::plan::Plan;
 use lurus_spec::prelude::Cluster;
-use lurus_spec::record::NAME;
+use lurus_spec::settings::NAME;
 use lurus_spec::targets::compose::ComposeFile;
 
 use crate::observe::facts::{COMPOSE, Files};
-use crate::observe::former;
-use crate::plan::encryption::Pass;
+use crate::observe::former_hosts;
+use crate::planner::encryption::Pass;
 use crate::repo::description::Description;
 use crate::repo::sync::Scope;
 
@@ -161,7 +161,7 @@ impl Commit {
             .omitted
             .retain(|(_, target)| target.value.as_str() != "local");
         let compiled = lurus_spec::compile(&cluster.without_target("local")).unwrap();
-        let hosts = former::in_use(&compiled.plans["hosts"]).into_iter();
+        let hosts = former_hosts::in_use(&compiled.plans["hosts"]).into_iter();
         let hosts = hosts.map(|host| {
             let folder = format!("shop/hosts/{host}/");
             let files = compiled.tree.iter().filter_map(|(path, file)| {

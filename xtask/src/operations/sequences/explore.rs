@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::commands::{Stop, Terminal};
 use super::commit::Commit;
-use super::world::World;
+use super::simulated_cluster::World;
 
 pub(super) const ROLLOUT: &str = "rollout shop";
 /// How many cases of a rollout run without `PLAN_CASES`.

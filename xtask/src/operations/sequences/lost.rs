@@ -6,7 +6,7 @@ use super::commands::{Stop, Terminal};
 use super::commit::{Settings, TEMPLATE};
 use super::explore::ROLLOUT;
 use super::regressions::{converges, interrupted};
-use super::world::World;
+use super::simulated_cluster::World;
 
 #[track_caller]
 fn refuses(world: &mut World, goal: Settings, flags: &str, advice: &str) {

@@ -11,7 +11,7 @@ use lurus_spec::prelude::{Citus, Cluster, Consul, Etcd, HostRef, NetworkRef, Red
 use self::own_store::OwnStore;
 use super::commands::{Stop, Terminal};
 use super::commit::{LIGHT, Settings, TEMPLATE, address};
-use super::world::World;
+use super::simulated_cluster::World;
 use super::{ROLLOUT, edit};
 use crate::backend::answer::Answer;
 use crate::changes::danger::{Consents, Danger, dangers};
@@ -220,7 +220,7 @@ fn no_member_starts_empty_beside_a_survivor_without_a_quorum() {
     ] {
         observed.quorums.insert("nats".parse().unwrap(), answer);
         let refusals =
-            crate::check::members::without_quorum(commit.plan(), &observed, &Default::default())
+            crate::safety::members::without_quorum(commit.plan(), &observed, &Default::default())
                 .concat();
         let advice = format!("`cargo xtask {command} --on hosts`");
         assert!(refusals.contains(&advice), "{refusals}");

@@ -4,14 +4,14 @@ use std::collections::BTreeSet;
 
 use lurus_spec::plan::Kind;
 use lurus_spec::plan::member_list::Listed;
-use lurus_spec::record::NAME;
+use lurus_spec::settings::NAME;
 use lurus_spec::targets::compose::ObservedContainer;
 
 use super::commit::{Commit, address};
-use super::world::{Host, World};
+use super::simulated_cluster::{Host, World};
 use crate::backend::answer::Answer;
 use crate::observe::facts::HostFacts;
-use crate::observe::former;
+use crate::observe::former_hosts;
 use crate::observe::hosts::Observed;
 use crate::step::Instance;
 
@@ -30,7 +30,7 @@ impl World {
         let (plan, record) = (commit.plan(), &commit.description.compiled[0].record);
         let named = self.named_by_operator(&observed);
         let settings = observed.settings().into_iter().chain(&named);
-        observed.former = former::find(plan, record, &observed.hosts, settings);
+        observed.former = former_hosts::find(plan, record, &observed.hosts, settings);
         for host in &mut observed.former {
             host.facts = self.ask(host.name());
         }

@@ -7,7 +7,7 @@ use super::commit::{Commit, Settings, TEMPLATE};
 use super::explore::ROLLOUT;
 use super::members::assert_in_order;
 use super::regressions::interrupted;
-use super::world::World;
+use super::simulated_cluster::World;
 use crate::fixture::template::placed_cluster;
 use crate::step::{Action, Does, Instance};
 

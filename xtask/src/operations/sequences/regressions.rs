@@ -4,7 +4,7 @@ use super::commands::Terminal;
 use super::commit::{LIGHT, Settings, TEMPLATE};
 use super::explore::{Operator, ROLLOUT, same};
 use super::members::assert_in_order;
-use super::world::World;
+use super::simulated_cluster::World;
 use crate::step::Instance;
 
 pub(super) fn converges(mut world: World, goal: Settings) {

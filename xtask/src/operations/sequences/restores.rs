@@ -9,10 +9,10 @@ use lurus_spec::plan::automation::{AutomatedStep, Automation, Effect, Pick, Valu
 use super::commands::Stop;
 use super::commit::{Commit, Settings};
 use super::explore::{Operator, ROLLOUT, same, sample};
-use super::world::World;
-use crate::check::replay;
+use super::simulated_cluster::World;
 use crate::observe::journal::{Journal, Journals};
-use crate::plan::procedure::{Procedure, Seen};
+use crate::planner::procedure::{Procedure, Seen};
+use crate::safety::replay;
 use crate::step::Instance;
 use crate::system::target::On;
 

@@ -1,7 +1,7 @@
 use super::*;
 use crate::backend::shell::Shell;
-use crate::check::{State, Waivers, check};
 use crate::fixture::minimal;
+use crate::safety::{State, Waivers, check};
 use crate::step::{Action, Subject};
 use crate::system::target::On;
 

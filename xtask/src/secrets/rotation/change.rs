@@ -7,7 +7,7 @@ use lurus_spec::plan::{Plan, Secret};
 
 use super::super::advice::stepwise_change;
 use super::super::declared::{is_key, obstacle};
-use super::super::form::random;
+use super::super::key_format::random;
 use super::super::store::Old;
 use super::super::value::variable;
 use crate::system::outcome::Failure;

@@ -19,7 +19,7 @@ use crate::repo::workspace::Workspace;
 use crate::system::environment;
 use crate::system::outcome::Failure;
 use crate::system::remote::each;
-use crate::system::stray::is_stray;
+use crate::system::stray_files::is_stray;
 
 pub(super) const READERS: &str = "readers";
 /// The name of the cluster's key. No variable has a hyphen, so none collides with it where file names ignore case.

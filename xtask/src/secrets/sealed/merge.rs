@@ -14,7 +14,7 @@ use super::item::{group, inherit, is_secret, listed, value};
 use super::key::{ClusterKey, Keyring, Opened, published};
 use super::readers::Reader;
 use super::winner::{Conflicts, Difference, Sealed, Winner, stays_removed};
-use super::working;
+use super::working_copy;
 use crate::repo::sync::Lock;
 use crate::system::outcome::{Failure, refuse};
 use crate::system::remote::each;
@@ -33,7 +33,11 @@ pub(super) fn merge(
     if compiled.known_as() != compiled.name.as_str() && !Scope::Deployed.store(&root).exists() {
         lock.bring_along(compiled.known_as(), compiled.name.as_str())?;
     }
-    let (mut index, files, ours) = (Index::read(folder)?, folder.read()?, working::read(folder)?);
+    let (mut index, files, ours) = (
+        Index::read(folder)?,
+        folder.read()?,
+        working_copy::read(folder)?,
+    );
     let key_files = folder.text(&format!("{KEY}.age"))? + &folder.text(PUBLIC)?;
     let key_files = digest(key_files.as_bytes());
     let reads_all = index.recipient != recipient || conflicts == Conflicts::Theirs;
@@ -97,7 +101,7 @@ pub(super) fn merge(
     outcome.write(folder, &ours)?;
 
     // An item may read back differently, if it names a target that this description lacks. That is no edit.
-    let now = working::read(folder)?;
+    let now = working_copy::read(folder)?;
     index.items.retain(|name, _| files.contains_key(name));
     index
         .seen
@@ -163,7 +167,7 @@ impl Outcome<'_> {
         // Certificates that stay need the rest of their folder, such as the next CA.
         removed.retain(|name| self.kept.keys().all(|kept| group(kept) != group(name)));
         separate(folder.compiled, &folder.working())?;
-        let backup = working::write(folder, ours, &written, &removed)?;
+        let backup = working_copy::write(folder, ours, &written, &removed)?;
         if folder.workspace.is_scratch() {
             return Ok(());
         }

@@ -12,10 +12,10 @@ use super::index::Index;
 use super::item::is_secret;
 use super::label::{Label, id};
 use super::merge::must_not_readmit;
-use super::{key, working};
-use crate::check::{Refusal, Risk};
+use super::{key, working_copy};
 use crate::repo::sync::Lock;
 use crate::repo::workspace::Workspace;
+use crate::safety::{Refusal, Risk};
 use crate::system::outcome::Failure;
 use crate::system::terminal::{WARNING, count, eprint};
 
@@ -25,7 +25,7 @@ pub(crate) fn save(workspace: &Workspace, compiled: &Compiled, _: &Lock) -> Resu
     if !folder.exists() || workspace.is_scratch() {
         return Ok(());
     }
-    let (mut index, mut items) = (Index::read(&folder)?, working::read(&folder)?);
+    let (mut index, mut items) = (Index::read(&folder)?, working_copy::read(&folder)?);
     let gone = index.items.keys().filter(|name| !items.contains_key(*name));
     // The end of a rotation deletes files; no command deletes a value.
     let gone: Vec<String> = gone.filter(|name| !is_secret(name)).cloned().collect();
@@ -105,7 +105,9 @@ pub(crate) fn save_first(
     value: &str,
 ) -> Result<bool, Failure> {
     let folder = Folder::of(workspace, compiled);
-    if !folder.exists() || folder.file(name).exists() || working::read(&folder)?.contains_key(name)
+    if !folder.exists()
+        || folder.file(name).exists()
+        || working_copy::read(&folder)?.contains_key(name)
     {
         return Ok(false);
     }
@@ -136,7 +138,7 @@ pub(crate) fn unshared(
     if !folder.exists() {
         return Ok(None);
     }
-    let (index, items) = (Index::read(&folder)?, working::read(&folder)?);
+    let (index, items) = (Index::read(&folder)?, working_copy::read(&folder)?);
     let mut edited = items.iter().filter(|(name, now)| !index.has(name, now));
     let (cluster, shown) = (&compiled.name, folder.shown());
     if let Some((name, _)) = edited.next() {

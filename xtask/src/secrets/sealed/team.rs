@@ -20,7 +20,7 @@ use super::readers::{self, NAME_RULE, Reader, Readers};
 use super::resolve::{self, Resolved};
 use super::save::{remind, save};
 use super::winner::Conflicts;
-use super::{age, item, leaver, working};
+use super::{age, item, offboarding, working_copy};
 use crate::observe::drift::few;
 use crate::repo::sync::Lock;
 use crate::repo::workspace::Workspace;
@@ -80,7 +80,7 @@ pub(crate) fn seal(
     }
     if before.is_none() {
         Fingerprint::read(workspace, compiled)?.must_match(None)?;
-        working::read(folder)?;
+        working_copy::read(folder)?;
         if listed.is_empty() {
             text = first_list(folder, keyring)?;
         }
@@ -314,7 +314,7 @@ fn change_readers(
     }
     print(&String::from_iter(resolved.notes))?;
     if !leavers.is_empty() {
-        print(&leaver::checklist(folder, &leavers)?)?;
+        print(&offboarding::checklist(folder, &leavers)?)?;
     } else if !resolved.exposed.is_empty() {
         print(&format!(
             "{WARNING}rotate{WARNING:#} {}: a removed reader can open the earlier commits\n",

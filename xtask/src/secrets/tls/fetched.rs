@@ -7,7 +7,7 @@ use lurus_spec::plan::Content;
 use super::super::backup::Backup;
 use super::super::certificate::now;
 use super::super::provided::put_readable;
-use super::authority::{Authority, CERTIFICATE, KEY};
+use super::ca::{Authority, CERTIFICATE, KEY};
 use super::store::{CURRENT, Store};
 use crate::system::outcome::Failure;
 

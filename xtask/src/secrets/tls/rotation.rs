@@ -10,10 +10,10 @@ use lurus_spec::targets::hosts::Hosts;
 
 use super::super::advice::fetch_command;
 use super::super::file::{put, read};
-use super::authority::{Authority, CERTIFICATE};
+use super::ca::{Authority, CERTIFICATE};
 use super::fill;
 use super::store::{AUTHORITY, CERTIFICATES, CURRENT, NEXT, Store};
-use crate::plan::rotation::certificates::{Phase, Stored};
+use crate::planner::rotation::certificates::{Phase, Stored};
 use crate::system::outcome::Failure;
 
 pub(super) const ROTATION: &str = "rotation.txt";

@@ -7,7 +7,7 @@ use lurus_spec::targets::Holder;
 
 use super::super::certificate::{covers, now};
 use super::super::provided::FOLDER;
-use super::authority::{Authority, CERTIFICATE, KEY};
+use super::ca::{Authority, CERTIFICATE, KEY};
 use super::rotation::ROTATION;
 use super::store::{CURRENT, Store};
 use crate::system::outcome::Failure;

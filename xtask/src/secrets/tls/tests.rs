@@ -9,7 +9,7 @@ use super::super::certificate::DAY;
 use super::super::file::{files_below, parent, put};
 use super::*;
 use crate::Spec;
-use crate::plan::rotation::certificates::Phase;
+use crate::planner::rotation::certificates::Phase;
 
 /// A cluster in which PostgreSQL serves TLS, and Redis only verifies others.
 pub(crate) struct Place {

@@ -1,6 +1,6 @@
 //! Alerts about the off-site copy. The repository serves their metrics, so they also fire if the off-site container is gone.
 
-use crate::component::observe::{Alert, RuleGroup, Severity};
+use crate::component::monitoring::{Alert, RuleGroup, Severity};
 use crate::literal::{Duration, Name};
 use crate::product::backups::Backups;
 use crate::product::backups::offsite::WAL_DELAY;

@@ -1,8 +1,8 @@
 //! The policies and lifecycle rules that the bucket's owner applies, in the JSON that the AWS CLI takes.
 
+use crate::localization::Words;
 use crate::plan::{Body, ConfigFile, Cost};
 use crate::product::backups::bucket::{Bucket, Provider};
-use crate::words::Words;
 use crate::yaml::{Node, map, seq};
 
 /// The folder of `files/offsite_bucket.py`.

@@ -5,7 +5,7 @@ use crate::plan::{RotationStep, Workload};
 use crate::product::backups::tests::{WITH, whole};
 use crate::product::backups::{Backups, Bucket};
 use crate::product::postgres::Patroni;
-use crate::record::Record;
+use crate::settings::Record;
 
 fn bucket() -> Bucket {
     Bucket::new("https://s3.example.com", "offsite")

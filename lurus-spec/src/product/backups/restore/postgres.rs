@@ -1,6 +1,6 @@
 //! Point-in-time recovery of a whole PostgreSQL store. One member of each group gets the data, and the others clone it.
 
-use super::acts::{
+use super::actions::{
     BACKUPS, Line, Program, RESTORE, RESTORE_IF_CURRENT, TIME, erase, forget, instead, manual, run,
     start, stop,
 };

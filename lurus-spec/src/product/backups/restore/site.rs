@@ -1,13 +1,13 @@
 //! The restore of all stores on empty hosts.
 
-use super::acts::{BACKUPS, Program, instead, manual, repeat, run, start};
+use super::actions::{BACKUPS, Program, instead, manual, repeat, run, start};
 use super::{Restore, list_times, postgres, snapshot, text};
 use crate::literal::Name;
+use crate::localization::Words;
 use crate::plan::automation::AutomatedStep;
 use crate::plan::automation::Effect::{Change, Check, Deploy, SetUp};
 use crate::plan::{Gate, Instruction};
 use crate::product::backups::layout::{Layout, StoreLayout};
-use crate::words::Words;
 
 const FETCH: Program = &["python3", "/etc/backups/offsite.py", "fetch-site"];
 const OFFSITE: Program = &["python3", "/etc/backups/offsite.py"];

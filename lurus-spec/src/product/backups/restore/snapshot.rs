@@ -1,13 +1,13 @@
 //! Restores of the stores without point-in-time recovery, and of the volumes of services. They return to one of their backups.
 
-use super::acts::{BACKUPS, Line, TIME, erase, instead, manual, repeat, run, start, stop};
+use super::actions::{BACKUPS, Line, TIME, erase, instead, manual, repeat, run, start, stop};
 use super::{Restore, list_times, start_client, stop_client, text};
 use crate::literal::Name;
+use crate::localization::{Language, Words};
 use crate::plan::Instruction;
 use crate::plan::automation::AutomatedStep;
 use crate::plan::automation::Effect::{Change, Check, Destroy, StartClients, StopClients, Try};
 use crate::product::backups::layout::{Layout, StoreLayout};
-use crate::words::{Language, Words};
 
 /// `None` for a store that can only be restored as a whole.
 pub(super) fn part_lost(layout: &Layout<'_>, store: &StoreLayout<'_>) -> Option<Restore> {

@@ -2,7 +2,7 @@
 
 use std::fmt::Display;
 
-use crate::words::{Language, Words};
+use crate::localization::{Language, Words};
 
 /// Several texts as one paragraph.
 pub(super) fn paragraph(parts: impl IntoIterator<Item = Words>) -> Words {

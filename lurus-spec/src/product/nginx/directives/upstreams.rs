@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 use super::Written;
 use crate::component::{Check, EndpointRef, Rule, View};
 use crate::literal::Name;
+use crate::localization::listed;
 use crate::product::nginx::Nginx;
 use crate::product::nginx::location::{asset_upstream, upstream, upstream_of};
 use crate::product::nginx::parsed::statements;
 use crate::report::Report;
-use crate::words::listed;
 
 pub(in crate::product::nginx) const EXISTS: Rule = Rule {
     code: "L1287",

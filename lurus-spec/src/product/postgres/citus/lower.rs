@@ -3,15 +3,15 @@
 use serde::Serialize;
 
 use crate::component::{Lowering, TASK_MEMORY, Transport};
+use crate::localization::Words;
 use crate::plan::{
     Body, ConfigDir, ConfigFile, Cost, Kind, Resources, Symbol, Text, Transfer, Workload, checked,
 };
 use crate::product::postgres::citus::{Citus, scripts};
 use crate::product::postgres::common::image::{CITUS, without_anonymous_volume};
-use crate::product::postgres::common::{in_sql, observe as postgres, tls};
+use crate::product::postgres::common::{in_sql, monitoring as postgres, tls};
 use crate::product::postgres::patroni::{Patroni, Servers, Share, lower};
 use crate::template;
-use crate::words::Words;
 
 /// The values of `finish.sh.hbs`.
 #[derive(Debug, Default, Serialize)]
@@ -71,7 +71,7 @@ pub(super) fn lower(citus: &Citus, lowering: &Lowering<'_>) -> Vec<Workload> {
         });
         citus.sizes().describe(&lowering.site, &mut members);
         members.internal.removal_guard =
-            (number == 0).then(|| super::growth::guard(citus, lowering));
+            (number == 0).then(|| super::scaling::guard(citus, lowering));
         workloads.push(scripts::equipped(members, citus, number, lowering));
     }
     // The task runs in the same image as the servers.

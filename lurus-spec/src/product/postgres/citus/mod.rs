@@ -8,10 +8,10 @@
 //! transaction.
 
 mod check;
-mod growth;
 mod lower;
-mod observe;
+mod monitoring;
 mod operations;
+mod scaling;
 mod scripts;
 
 #[cfg(test)]
@@ -23,6 +23,7 @@ use crate::component::{
     place_task,
 };
 use crate::literal::{Duration, Input, Name, Port, Size};
+use crate::localization::Words;
 use crate::model::{
     ChangeCosts, Described, HostRef, Inventory, Meta, Refused, Setting, Upgrade, VersionStep,
 };
@@ -31,13 +32,12 @@ use crate::product::etcd::EtcdRef;
 use crate::product::postgres::common::image::CITUS;
 use crate::product::postgres::common::{
     Contents, ParameterName, Postgres, REST, SQL, Scheme, Server, ServerParameter, SqlDatabase,
-    SqlName, SqlUser, UPGRADE, archive, observe as postgres, refused, settings, tls,
+    SqlName, SqlUser, UPGRADE, archive, monitoring as postgres, refused, settings, tls,
 };
 use crate::product::postgres::patroni::{
     self, EtcdAddress, EtcdCa, Patroni, changes, with_elections,
 };
 use crate::report::Origin;
-use crate::words::Words;
 
 pub(super) use check::{GROUPS, ONE_DATABASE, images as check_images};
 
@@ -322,7 +322,7 @@ impl Component for Citus {
             exporting.extend(exporters);
         }
         for rules in &mut declaration.rule_groups {
-            observe::add_alerts(self, rules, site);
+            monitoring::add_alerts(self, rules, site);
         }
         declaration.groups.push(task);
         declaration.groups.extend(exporting);
@@ -334,7 +334,7 @@ impl Component for Citus {
     }
 
     fn change_costs(&self, _inventory: &Inventory) -> ChangeCosts {
-        growth::change_cost
+        scaling::change_cost
     }
 
     fn differs_in_development(&self) -> bool {
@@ -376,7 +376,7 @@ impl Component for Citus {
         let members = self.members_of_group();
         let is_strict = self.patroni().is_strict();
         super::common::guarantees::describe(&self.server(), members, is_strict, details);
-        details.probes.extend(observe::probes(self, lowering));
+        details.probes.extend(monitoring::probes(self, lowering));
         operations::automate(self, lowering, details);
     }
 

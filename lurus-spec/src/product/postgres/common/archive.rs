@@ -21,7 +21,7 @@ use crate::component::{
 };
 use crate::literal::{Duration, Name, Port, SecretName, Size};
 use crate::model::{Meta, Setting};
-use crate::plan::past_server::PastServer;
+use crate::plan::recovery_server::PastServer;
 use crate::plan::{
     Body, ConfigDir, ConfigFile, Cost, PortName, Symbol, Text, Volume, Workload, checked,
 };

@@ -4,8 +4,8 @@ use super::{Contents, Server, SqlName};
 use crate::component::{Group, Survival};
 use crate::guarantees::grants::{in_database, in_schema};
 use crate::guarantees::{Kind, Writer};
+use crate::localization::Words;
 use crate::plan::Details;
-use crate::words::Words;
 
 /// What a group needs whose commits wait for a standby even when none is left.
 pub(in crate::product) fn primary_and_standby(group: &Group) -> Survival {

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use serde::Serialize;
 
-use crate::component::pushed::content;
+use crate::component::pushed_images::content;
 use crate::component::{Component, Site};
 use crate::literal::{Image, Size};
 use crate::model::{ImagePin, Meta};

@@ -4,10 +4,10 @@
 //! primary gives a database to its new owner, with everything in it. Programs that still log in as the former owner then fail, and so
 //! do its scheduled jobs, so a rollout stops first. A former owner that is a member of the new one loses nothing.
 
+use crate::localization::Words;
 use crate::plan::cost::ONLY_REMOVED;
 use crate::plan::{Cost, KeyCost};
 use crate::product::postgres::common::{Contents, SqlDatabase};
-use crate::words::Words;
 use crate::yaml::{Node, map};
 
 /// The file with the keys.

@@ -5,9 +5,9 @@
 
 use crate::component::Lowering;
 use crate::literal::{Name, SecretName};
+use crate::localization::{Language, Words};
 use crate::plan::{Rotation, RotationStep};
 use crate::product::postgres::common::Contents;
-use crate::words::{Language, Words};
 
 /// The servers whose passwords change.
 #[derive(Debug)]

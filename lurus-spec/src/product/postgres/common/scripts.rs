@@ -8,12 +8,12 @@ use serde::Serialize;
 
 use crate::component::Lowering;
 use crate::literal::{Duration, Name};
+use crate::localization::Words;
 use crate::plan::{Body, Comparison, ConfigFile, Cost, Symbol, Text, Tls};
 use crate::product::postgres::common::owners::{self, Databases};
 use crate::product::postgres::common::server::{FOR_MONITORING, Lookup};
 use crate::product::postgres::common::{Contents, Locale, SqlDatabase, SqlUser, archive};
 use crate::template;
-use crate::words::Words;
 use crate::yaml::{Node, map, seq};
 
 /// What a scheme says of its members.

@@ -12,6 +12,7 @@ use crate::component::{
     Endpoint, Login, Lowering, Reach, Right, SecretDeclaration, Site, Transport,
 };
 use crate::literal::{EnvName, Name, SecretName};
+use crate::localization::Words;
 use crate::model::{Encryption, Meta, Setting};
 use crate::plan::{ClientAccess, Symbol, Text, checked};
 use crate::product::postgres::common::image::Base;
@@ -21,7 +22,6 @@ use crate::product::postgres::common::{
     SqlUser,
 };
 use crate::template;
-use crate::words::Words;
 use crate::yaml::{Node, map, seq};
 
 /// Connections of the monitoring role: its limit in the database.

@@ -14,12 +14,12 @@ use crate::component::{
     Component, Declaration, Endpoint, Lowering, Reach, SecretDeclaration, Served, Site, Transport,
 };
 use crate::literal::{AbsPath, DomainName, Port};
+use crate::localization::Words;
 use crate::model::{Meta, Setting};
 use crate::plan::{Procedure, Remote, Workload, runbook};
 use crate::product::postgres::common::{
     Contents, FOR_MONITORING, Postgres, REPLICA, SQL, Scheme, Server, SqlDatabase, SqlName, SqlUser,
 };
-use crate::words::Words;
 
 pub(super) use check::NOTHING_PLACED;
 

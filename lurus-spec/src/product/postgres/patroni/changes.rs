@@ -2,12 +2,12 @@
 
 use crate::component::Lowering;
 use crate::literal::Name;
+use crate::localization::Words;
 use crate::plan::{Comparison, Rotation};
 use crate::product::postgres::common::rotation::Servers;
 use crate::product::postgres::common::scripts;
 use crate::product::postgres::patroni::Patroni;
 use crate::product::postgres::patroni::shared_settings::MOUNT;
-use crate::words::Words;
 
 /// The comparisons for one group of members.
 pub(in crate::product) fn comparisons(group: &Name, lowering: &Lowering<'_>) -> Vec<Comparison> {

@@ -8,6 +8,7 @@
 use std::collections::BTreeSet;
 
 use crate::literal::Name;
+use crate::localization::Words;
 use crate::plan::{Cost, KeyCost, Steps};
 use crate::product::postgres::common::parameters::{self, Parameter};
 use crate::product::postgres::common::{SqlName, settings};
@@ -15,7 +16,6 @@ use crate::product::postgres::patroni::configuration::{FILE, PATH, scope};
 use crate::product::postgres::patroni::shared_settings::MOUNT;
 use crate::product::postgres::patroni::slots::{self, LogicalSlot};
 use crate::product::postgres::patroni::{Servers, Share};
-use crate::words::Words;
 use crate::yaml::Node;
 
 /// Parameters that must be at least as large on a standby as on its primary; otherwise the standby stops.

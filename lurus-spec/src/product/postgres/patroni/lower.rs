@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::component::Lowering;
 use crate::literal::{Duration, EnvName, Name};
+use crate::localization::Words;
 use crate::model::{Described as _, Encryption};
 use crate::plan::{
     Body, ClientAccess, ConfigDir, ConfigFile, Cost, Election, Health, Internal, KeyCost,
@@ -15,14 +16,14 @@ use crate::product::postgres::common::image::{POSTGRES, recipe, without_anonymou
 use crate::product::postgres::common::owners::{self, Databases};
 use crate::product::postgres::common::scripts::{self, Particulars};
 use crate::product::postgres::common::{
-    Contents, Postgres as _, Promises, REST, activity, archive, console, observe as postgres, tls,
+    Contents, Postgres as _, Promises, REST, activity, archive, console, monitoring as postgres,
+    tls,
 };
 use crate::product::postgres::patroni::configuration::{
     FILE, PATH, bootstrap, configuration, lock, own, platform, quorum, scheme, scope,
 };
 use crate::product::postgres::patroni::shared_settings::MOUNT;
 use crate::product::postgres::patroni::{EtcdCa, Patroni, Servers, cost, major, move_in, timers};
-use crate::words::Words;
 use crate::yaml::Node;
 
 pub(super) fn lower(patroni: &Patroni, lowering: &Lowering<'_>) -> Vec<Workload> {

@@ -13,11 +13,11 @@ use serde_json::json;
 
 use crate::component::{Lowering, Site};
 use crate::literal::Name;
+use crate::localization::Words;
 use crate::model::{Upgrade, VersionStep};
 use crate::plan::{Body, ConfigFile, Cost, Details, Procedure, Steps, runbook};
 use crate::product::postgres::common::image::{Base, CITUS, FROM, OWN, POSTGRES, after};
 use crate::product::postgres::patroni::Patroni;
-use crate::words::Words;
 use crate::yaml::{Node, map};
 
 pub(in crate::product::postgres) use check::{FORMER, SPOKEN, TAGGED};

@@ -10,10 +10,11 @@ mod access;
 pub(super) mod changes;
 pub(super) mod configuration;
 mod cost;
+mod dcs;
 pub(super) mod lower;
 mod major;
+pub(super) mod monitoring;
 mod move_in;
-pub(super) mod observe;
 pub(super) mod operations;
 mod options;
 mod promotion;
@@ -22,7 +23,6 @@ mod secrets;
 mod servers;
 mod shared_settings;
 pub(super) mod slots;
-mod store;
 mod temporary_login;
 pub(super) mod timelines;
 mod timers;
@@ -30,12 +30,13 @@ mod timers;
 #[cfg(test)]
 mod tests;
 
-use crate::component::observe::Dashboard;
+use crate::component::monitoring::Dashboard;
 use crate::component::{
     ChangedDefault, Cluster, Component, Data, Declaration, Endpoint, EndpointRef, Group,
     GroupMember, Leftover, Lowering, Need, Reach, Site, Speaks, Survival, Transport, place,
 };
 use crate::literal::{Duration, Input, Name, Port, Size};
+use crate::localization::Words;
 use crate::model::{
     ChangeCosts, Described, Encryption, Inventory, Meta, Refused, Setting, Upgrade, accept,
 };
@@ -49,21 +50,20 @@ use crate::product::postgres::common::image::POSTGRES;
 use crate::product::postgres::common::leftover::LEFTOVERS;
 use crate::product::postgres::common::{
     Contents, Limits, PRIMARY, ParameterName, Postgres, REPLICA, REST, SQL, STRICT, Scheme, Server,
-    ServerParameter, Sizes, SqlDatabase, SqlName, SqlUser, archive, observe as postgres, refused,
-    settings, tls,
+    ServerParameter, Sizes, SqlDatabase, SqlName, SqlUser, archive, monitoring as postgres,
+    refused, settings, tls,
 };
 use crate::product::postgres::patroni::configuration::{FOLLOWS, scope};
 use crate::product::postgres::patroni::slots::{LogicalSlot, SlotName};
 use crate::report::Origin;
-use crate::words::Words;
 
 pub(super) use access::ACCESS;
+pub use dcs::EtcdAddress;
+pub(super) use dcs::EtcdCa;
 pub(super) use major::{FORMER, SPOKEN, TAGGED};
 pub(super) use options::with_elections;
 pub(super) use servers::{Servers, Share};
 pub(super) use slots::SLOTS;
-pub use store::EtcdAddress;
-pub(super) use store::EtcdCa;
 
 with_elections! {
     archive_port = "8432";
@@ -260,10 +260,10 @@ impl Patroni {
         let called = outside.filter_map(|etcd| etcd.value.called_by(group));
         declaration.calls.extend(called);
         archive::declare(declaration, &self.meta, site, group);
-        let rules = observe::rules(group, has_sync_standby, &self.store(site));
-        declaration.metrics.push(observe::metrics(group));
+        let rules = monitoring::rules(group, has_sync_standby, &self.store(site));
+        declaration.metrics.push(monitoring::metrics(group));
         declaration.rule_groups.push(rules);
-        let mut dashboard = Dashboard::new(group.as_str()).over(group, observe::panels());
+        let mut dashboard = Dashboard::new(group.as_str()).over(group, monitoring::panels());
         if let Some(exporter) = exporter {
             let metrics = postgres::metrics(group, exporter);
             declaration.metrics.push(metrics);
@@ -307,7 +307,7 @@ impl Component for Patroni {
         }));
         declaration.groups.extend(watched);
         if site.hosts_told && proxies::pauses_clients(self, site) {
-            observe::add_probe_alert(&mut declaration.rule_groups[0]);
+            monitoring::add_probe_alert(&mut declaration.rule_groups[0]);
         }
         move_in::declare(self, &mut declaration);
         declaration

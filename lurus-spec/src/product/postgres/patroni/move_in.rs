@@ -5,9 +5,10 @@
 
 use serde_json::{Value, json};
 
-use crate::component::observe::{Alert, RuleGroup, Severity};
+use crate::component::monitoring::{Alert, RuleGroup, Severity};
 use crate::component::{Call, Declaration, EndpointRef, Lowering, SecretDeclaration};
 use crate::literal::{Duration, EnvName, Name, SecretName};
+use crate::localization::Words;
 use crate::model::Described as _;
 use crate::plan::{
     Body, ConfigFile, Cost, Details, MigrationGuard, PlatformService, Procedure, Spelling, Symbol,
@@ -16,7 +17,6 @@ use crate::plan::{
 use crate::product::postgres::common::{Postgres as _, Source, SqlDatabase, as_part, numbered};
 use crate::product::postgres::patroni::Patroni;
 use crate::product::postgres::patroni::shared_settings::MOUNT;
-use crate::words::Words;
 use crate::yaml::{Node, map, seq};
 
 macro_rules! files {

@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 
 use crate::component::Lowering;
 use crate::literal::Name;
+use crate::localization::Words;
 use crate::model::Encryption;
 use crate::plan::{Comparison, Details, Procedure, runbook, runbook_words};
 use crate::product::postgres::common::collation;
@@ -11,7 +12,6 @@ use crate::product::postgres::common::copy;
 use crate::product::postgres::common::image::{POSTGRES, installed};
 use crate::product::postgres::patroni::configuration;
 use crate::product::postgres::patroni::{Patroni, REST, major, move_in, timelines};
-use crate::words::Words;
 
 const SCRIPTS: &str = "/etc/patroni";
 

@@ -2,7 +2,7 @@
 
 use super::Patroni;
 use crate::component::{Group, Promotion, Site};
-use crate::words::Words;
+use crate::localization::Words;
 
 impl Patroni {
     /// The condition for one group of members; `None` with asynchronous replication, where any member may be promoted.

@@ -4,11 +4,12 @@
 
 use std::any::Any;
 
-use crate::component::observe::{Observed, Observer};
+use crate::component::monitoring::{Observed, Observer};
 use crate::component::{
     Declaration, Endpoint, EndpointRef, Lowering, Reach, SecretDeclaration, Site,
 };
 use crate::literal::{Name, SecretName};
+use crate::localization::Words;
 use crate::model::{ComponentRef, Encryption};
 use crate::plan::{
     Body, ClientProbe, ConfigFile, Cost, PlatformService, Rotation, RotationStep, Symbol, Text,
@@ -17,7 +18,6 @@ use crate::plan::{
 use crate::product::postgres::common::{PRIMARY, PostgresRef};
 use crate::product::postgres::patroni::Patroni;
 use crate::product::postgres::patroni::shared_settings::MOUNT;
-use crate::words::Words;
 use crate::yaml::{Node, map, seq};
 
 /// The control port of a proxy that routes connections.

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use crate::component::SecretDeclaration;
 use crate::literal::{EnvName, SecretName};
+use crate::localization::Words;
 use crate::plan::{Symbol, Text, checked};
 use crate::product::postgres::patroni::Patroni;
-use crate::words::Words;
 
 /// The end of a secret's name, the variable with it, and its purpose in both languages.
 const OWN: [(&str, &str, &str, &str); 4] = [

@@ -2,12 +2,12 @@
 
 use crate::component::Lowering;
 use crate::literal::Name;
+use crate::localization::Words;
 use crate::plan::{Comparison, Rotation};
 use crate::product::postgres::common::rotation::Servers;
 use crate::product::postgres::common::scripts;
 use crate::product::postgres::streaming::Streaming;
 use crate::product::postgres::streaming::lower::MOUNT;
-use crate::words::Words;
 
 fn members(streaming: &Streaming, lowering: &Lowering<'_>) -> Vec<Name> {
     let members = lowering.members(&streaming.meta.name.value).iter();

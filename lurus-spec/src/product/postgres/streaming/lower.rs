@@ -4,6 +4,7 @@ use serde::Serialize;
 
 use crate::component::{Endpoint, Lowering, Transport};
 use crate::literal::{Duration, Size};
+use crate::localization::Words;
 use crate::model::Described as _;
 use crate::plan::{
     Body, ConfigDir, ConfigFile, Cost, Health, PlatformService, Resources, Symbol, Text, Workload,
@@ -15,11 +16,10 @@ use crate::product::postgres::common::image::{
 use crate::product::postgres::common::owners::{self, Databases};
 use crate::product::postgres::common::scripts::{self, Particulars};
 use crate::product::postgres::common::{
-    Postgres as _, SQL, Sizes, activity, archive, console, observe, settings, tls,
+    Postgres as _, SQL, Sizes, activity, archive, console, monitoring, settings, tls,
 };
 use crate::product::postgres::streaming::Streaming;
 use crate::template;
-use crate::words::Words;
 
 /// The values for `postgresql.conf.hbs`.
 #[derive(Debug, Default, Serialize)]
@@ -146,7 +146,7 @@ pub(super) fn lower(streaming: &Streaming, lowering: &Lowering<'_>) -> Vec<Workl
         checked("REPLICATION_PASSWORD"),
         Symbol::Secret(meta.secret("replication-password")).into(),
     );
-    let exporter = observe::exporter(meta, name, &streaming.exporter(), lowering);
+    let exporter = monitoring::exporter(meta, name, &streaming.exporter(), lowering);
     // In a file of its own, because the servers read all but the first setting again while they run.
     let reloaded = archive.iter().skip(1);
     let reloaded: String = reloaded

@@ -6,19 +6,20 @@
 pub(super) mod changes;
 mod check;
 mod lower;
-mod observe;
+mod monitoring;
 mod operations;
 mod probe;
 
 #[cfg(test)]
 mod tests;
 
-use crate::component::observe::Dashboard;
+use crate::component::monitoring::Dashboard;
 use crate::component::{
     ChangedDefault, Cluster, Component, Data, Declaration, Endpoint, EndpointRef, Group,
     GroupMember, Leftover, Lowering, Need, SecretDeclaration, Site, Speaks, Survival, place,
 };
 use crate::literal::{Input, Name, Port};
+use crate::localization::Words;
 use crate::model::{
     ChangeCosts, Described as _, HostRef, Inventory, Meta, Refused, Setting, Upgrade,
 };
@@ -32,10 +33,9 @@ use crate::product::postgres::common::leftover::LEFTOVERS;
 use crate::product::postgres::common::{
     Contents, Limits, PRIMARY, ParameterName, Postgres, Promises, REPLICA, SQL, Scheme, Server,
     ServerParameter, Sizes, SqlDatabase, SqlName, SqlUser, UPGRADE, archive, database,
-    observe as postgres, refused, settings, tls, with_servers,
+    monitoring as postgres, refused, settings, tls, with_servers,
 };
 use crate::report::Origin;
-use crate::words::Words;
 
 pub(super) use check::HOLDER;
 
@@ -192,11 +192,11 @@ impl Component for Streaming {
         let exporters = postgres::exporters(meta, site, &self.exporter(), meta.hosts(), port);
         if let Some(exporters) = exporters {
             let job = &exporters.name;
-            let dashboard = Dashboard::new(name.as_str()).over(job, observe::panels());
+            let dashboard = Dashboard::new(name.as_str()).over(job, monitoring::panels());
             let dashboard = dashboard.over(job, postgres::panels());
             declaration.dashboards.push(dashboard);
             declaration.metrics.push(postgres::metrics(name, job));
-            declaration.rule_groups.push(observe::rules(job));
+            declaration.rule_groups.push(monitoring::rules(job));
             declaration.needs.push(Need {
                 group: job.clone(),
                 endpoint: EndpointRef::new(&self.reference(), SQL),

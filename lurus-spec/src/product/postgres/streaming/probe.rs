@@ -1,6 +1,6 @@
 //! The probe of a primary and its standbys, and its alert.
 
-use crate::component::observe::{Observed, Observer, RuleGroup};
+use crate::component::monitoring::{Observed, Observer, RuleGroup};
 use crate::component::{Declaration, Endpoint, Lowering, Site};
 use crate::model::Described as _;
 use crate::plan::{ClientProbe, Member, Text};

@@ -1,7 +1,7 @@
 //! Tests of PostgreSQL with streaming replication.
 
 use crate::component::Cluster;
-use crate::component::observe::EXPORTED;
+use crate::component::monitoring::EXPORTED;
 use crate::fixture::{NODES, cluster, codes, file, plan};
 use crate::literal::Name;
 use crate::model::{ImageRef, Loss};

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use crate::component::Lowering;
+use crate::localization::Words;
 use crate::model::Encryption;
 use crate::plan::{Comparison, Encrypted, Order};
 use crate::product::redis::cluster::{RedisCluster, layout};
 use crate::product::redis::common::{changes::compared, tls};
-use crate::words::Words;
 
 pub(super) fn comparison(redis: &RedisCluster, lowering: &Lowering<'_>) -> Comparison {
     let name = &redis.meta.name.value;

@@ -6,17 +6,17 @@ use serde::Serialize;
 
 use crate::component::{Lowering, TASK_MEMORY};
 use crate::literal::Duration;
+use crate::localization::Words;
 use crate::model::Encryption;
 use crate::plan::{
     Body, ClientAccess, ConfigDir, ConfigFile, Console, Cost, Health, Internal, Kind, Resources,
     Steps, Stop, Symbol, Text, Workload, checked,
 };
 use crate::product::common::inline_script;
-use crate::product::redis::cluster::{BUS, RedisCluster, growth, layout, membership};
+use crate::product::redis::cluster::{BUS, RedisCluster, layout, membership, scaling};
 use crate::product::redis::common::directive;
 use crate::product::redis::common::{AppendSync, Eviction, server, tls};
 use crate::template;
-use crate::words::Words;
 
 /// The values for `redis.conf.hbs`.
 #[derive(Debug, Serialize)]
@@ -121,7 +121,7 @@ fn members(redis: &RedisCluster, lowering: &Lowering<'_>) -> Workload {
         },
         // Members store each other's addresses.
         stable_address: true,
-        resizing: Some(growth::resizing(redis)),
+        resizing: Some(scaling::resizing(redis)),
         tries: directive::trial(&redis.directives),
         ..server::workload(
             &redis.meta,
@@ -204,7 +204,7 @@ fn form(redis: &RedisCluster, lowering: &Lowering<'_>) -> Workload {
             files: vec![ConfigFile::new(
                 "form.sh",
                 Body::Lines(script.into()),
-                growth::cost_of_forming(redis),
+                scaling::cost_of_forming(redis),
             )],
         }],
         init: true,

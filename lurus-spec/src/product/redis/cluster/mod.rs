@@ -10,13 +10,13 @@
 
 mod changes;
 mod check;
-mod growth;
+mod health;
 mod lower;
 mod membership;
-mod observe;
+mod monitoring;
 mod operations;
 mod placement;
-mod vitals;
+mod scaling;
 
 #[cfg(test)]
 mod tests;
@@ -24,7 +24,7 @@ mod tests;
 use std::borrow::Borrow;
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::component::observe::exporters;
+use crate::component::monitoring::exporters;
 use crate::component::{
     ChangedDefault, Cluster, Component, Data, Declaration, Endpoint, EndpointRef, Group,
     GroupMember, GroupPort, Login, Lowering, Need, Part, Pause, Reach, SecretDeclaration, Site,
@@ -32,6 +32,7 @@ use crate::component::{
 };
 use crate::guarantees::Kind;
 use crate::literal::{Duration, Name, Port, Size};
+use crate::localization::Words;
 use crate::model::{
     ChangeCosts, Described, Encryption, HostRef, Inventory, Meta, Setting, Upgrade,
 };
@@ -39,11 +40,10 @@ use crate::plan::{
     Ask, ClientAccess, Comparison, Details, Encrypted, Probe, Procedure, Rotation, Workload,
 };
 use crate::product::redis::common::{
-    AppendSync, BUFFERS, CLIENT, Eviction, KEPT, RedisDirective, changes as shared, copies,
+    AppendSync, BUFFERS, CLIENT, Eviction, KEPT, RedisDirective, backup, changes as shared,
     directive, server, tls,
 };
 use crate::report::Origin;
-use crate::words::Words;
 
 use placement::{Copy, PlacementRequest, layout};
 
@@ -418,9 +418,12 @@ impl Component for RedisCluster {
                 .collect(),
             rule_groups: watched
                 .iter()
-                .map(|_| vitals::with_alert(observe::rules(name, count), site))
+                .map(|_| health::with_alert(monitoring::rules(name, count), site))
                 .collect(),
-            dashboards: watched.iter().map(|_| observe::dashboard(name)).collect(),
+            dashboards: watched
+                .iter()
+                .map(|_| monitoring::dashboard(name))
+                .collect(),
             groups: groups.into_iter().chain(watched).collect(),
             secrets: vec![SecretDeclaration::new(
                 meta,
@@ -446,7 +449,7 @@ impl Component for RedisCluster {
     fn data(&self, site: &Site<'_>) -> Option<Data> {
         let shards = u64::from(self.all_shards());
         let size = self.max_memory_or_default().value.saturating_mul(shards);
-        Some(copies::data(
+        Some(backup::data(
             size,
             self.reference().addresses(),
             site.encryption(&self.meta.name.value),
@@ -463,7 +466,7 @@ impl Component for RedisCluster {
         super::common::guarantees::describe(name, sync, policy, &self.directives, details);
         let mut own = details.about(name, Kind::Durability);
         own.ensures(&format!("replicas >= {}", self.replicas_or_default().value));
-        details.probes.extend(vitals::probes(name, lowering));
+        details.probes.extend(health::probes(name, lowering));
         operations::automate(self, lowering, details);
     }
 

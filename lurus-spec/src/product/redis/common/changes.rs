@@ -2,9 +2,9 @@
 
 use crate::component::Lowering;
 use crate::literal::Name;
+use crate::localization::Words;
 use crate::model::Meta;
 use crate::plan::{Comparison, Rotation, RotationStep};
-use crate::words::Words;
 
 /// The comparison of a group of servers. Each shard names its members, as `compare.sh` reads them.
 pub(in crate::product) fn compared(

@@ -1,7 +1,7 @@
 //! What Redis and Redis Cluster share.
 
+pub(super) mod backup;
 pub(super) mod changes;
-pub(super) mod copies;
 pub(super) mod directive;
 pub(super) mod directive_check;
 pub(super) mod eviction;

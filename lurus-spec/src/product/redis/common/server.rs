@@ -5,18 +5,18 @@ use std::fmt::Display;
 
 use serde::Serialize;
 
-use crate::component::observe::{
+use crate::component::monitoring::{
     Alert, Asked, EXPORTED, Metrics, Panel, RuleGroup, Severity, Unit, exporter_resources,
 };
 use crate::component::{Lowering, Rule};
 use crate::literal::{Duration, Name, Size};
+use crate::localization::Words;
 use crate::model::{ChangeCost, Encryption, Meta, OptionDoc, Setting, Upgrade, VersionStep};
 use crate::plan::{
     Body, ConfigDir, ConfigFile, Cost, Resources, Symbol, Text, Tls, Volume, Workload, checked,
 };
 use crate::product::redis::common::{BUFFERS, CLIENT, tls};
 use crate::report::Diagnostic;
-use crate::words::Words;
 
 /// Servers read the data of all earlier releases, and of no later one.
 pub(in crate::product) const UPGRADE: Upgrade = Upgrade {

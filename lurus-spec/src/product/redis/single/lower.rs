@@ -4,6 +4,7 @@ use serde::Serialize;
 
 use crate::component::Lowering;
 use crate::literal::Duration;
+use crate::localization::Words;
 use crate::model::{Described as _, Encryption};
 use crate::plan::{
     ClientAccess, ClientProbe, Console, Cost, Details, Health, Member, Stop, Symbol, Text, Workload,
@@ -12,7 +13,6 @@ use crate::product::redis::common::directive;
 use crate::product::redis::common::{AppendSync, Eviction, server, tls};
 use crate::product::redis::single::{DATABASES, Redis, replicas};
 use crate::template;
-use crate::words::Words;
 use crate::yaml::map;
 
 /// The values for `redis.conf.hbs`.

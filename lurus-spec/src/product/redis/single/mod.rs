@@ -10,14 +10,14 @@
 mod check;
 mod lower;
 mod membership;
-mod observe;
+mod monitoring;
 mod operations;
 mod replicas;
 
 #[cfg(test)]
 mod tests;
 
-use crate::component::observe::exporters;
+use crate::component::monitoring::exporters;
 use crate::component::{
     ChangedDefault, Cluster, Component, Data, Declaration, Endpoint, EndpointRef, Group, Login,
     Lowering, More, Part, Pause, Reach, SecretDeclaration, Site, Speaks, Survival, Transport,
@@ -25,6 +25,7 @@ use crate::component::{
 };
 use crate::guarantees::Kind;
 use crate::literal::{Duration, Port, Size};
+use crate::localization::Words;
 use crate::model::{
     ChangeCosts, Described as _, Encryption, Inventory, Meta, Refused, Setting, Upgrade,
 };
@@ -32,11 +33,10 @@ use crate::plan::{
     Ask, ClientAccess, Comparison, Details, Encrypted, Probe, Procedure, Rotation, Workload,
 };
 use crate::product::redis::common::{
-    AppendSync, BUFFERS, CLIENT, Eviction, KEPT, RedisDirective, changes, copies, directive,
+    AppendSync, BUFFERS, CLIENT, Eviction, KEPT, RedisDirective, backup, changes, directive,
     server, tls,
 };
 use crate::report::Origin;
-use crate::words::Words;
 
 pub(in crate::product) use check::{RULES, check_directives};
 
@@ -309,9 +309,12 @@ impl Component for Redis {
                 .collect(),
             rule_groups: watched
                 .iter()
-                .map(|_| observe::rules(name, replicas, site.hosts_told))
+                .map(|_| monitoring::rules(name, replicas, site.hosts_told))
                 .collect(),
-            dashboards: watched.iter().map(|_| observe::dashboard(name)).collect(),
+            dashboards: watched
+                .iter()
+                .map(|_| monitoring::dashboard(name))
+                .collect(),
             endpoints: vec![client, each(SERVERS)],
             secrets: vec![SecretDeclaration::new(
                 meta,
@@ -334,7 +337,7 @@ impl Component for Redis {
 
     fn data(&self, site: &Site<'_>) -> Option<Data> {
         let size = self.max_memory_or_default().value;
-        Some(copies::data(
+        Some(backup::data(
             size,
             self.reference().servers(),
             site.encryption(&self.meta.name.value),

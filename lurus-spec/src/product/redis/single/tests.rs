@@ -3,6 +3,7 @@
 use crate::component::Cluster;
 use crate::fixture::{NODES, cluster, codes, file, plan};
 use crate::literal::{Name, Size};
+use crate::localization::Language;
 use crate::model::{Described as _, Encryption, HostRef, ImageRef, Loss, RuleFile};
 use crate::plan::{ProcedureKind, checked};
 use crate::product::backups::Backups;
@@ -11,9 +12,8 @@ use crate::product::prometheus::Prometheus;
 use crate::product::redis::single::lower::configuration;
 use crate::product::redis::single::{Redis, replicas};
 use crate::product::service::{RedisClient, Service};
-use crate::record::Record;
+use crate::settings::Record;
 use crate::template::check_against;
-use crate::words::Language;
 
 fn cache() -> Redis {
     Redis::new("cache").on([NODES[0]])

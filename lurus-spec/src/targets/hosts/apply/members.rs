@@ -6,7 +6,7 @@ use crate::plan::{Content, Cost, Kind, Member, Tls, Workload};
 use crate::targets::compose::is_compose_file;
 use crate::targets::hosts::machine::Machine;
 use crate::targets::hosts::{readiness, task};
-use crate::targets::{recipe, shell};
+use crate::targets::{dockerfile, shell};
 
 impl Scripts<'_> {
     pub(super) fn members(&self, machine: &Machine<'_>, files: &FileTree) -> Vec<String> {
@@ -63,7 +63,7 @@ impl Scripts<'_> {
         if workload.to_build().is_some() {
             lines.push(format!(
                 "dockerfile={}/Dockerfile",
-                recipe::folder(plan, workload)
+                dockerfile::folder(plan, workload)
             ));
         }
         if matches!(workload.kind, Kind::Scheduled(_))

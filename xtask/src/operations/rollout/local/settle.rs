@@ -8,13 +8,13 @@ use lurus_spec::plan::{Plan, PortName};
 use lurus_spec::targets::local::Local;
 
 use crate::backend::shell::Shell;
-use crate::check::{CheckedPlan, check};
 use crate::observe::Observer;
 use crate::observe::drift::{self, Finding, Kind};
-use crate::plan::local::TIMEOUT;
-use crate::plan::local::settle::{checks, first_runs};
+use crate::planner::local::TIMEOUT;
+use crate::planner::local::settle::{checks, first_runs};
 use crate::repo::workspace::Workspace;
 use crate::run::{Operation, Phase, Runner, Stopped};
+use crate::safety::{CheckedPlan, check};
 use crate::step::Stage;
 use crate::system::outcome::Failure;
 use crate::system::target::On;

@@ -8,7 +8,7 @@ use lurus_spec::plan::Plan;
 use lurus_spec::targets::encryption::{of_containers, states};
 
 use crate::backend::docker::LocalProject;
-use crate::plan::encryption::{self, Pass};
+use crate::planner::encryption::{self, Pass};
 use crate::repo::description::clusters;
 use crate::repo::workspace::Workspace;
 use crate::system::outcome::Failure;

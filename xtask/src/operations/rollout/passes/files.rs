@@ -7,7 +7,7 @@ use fs_err as fs;
 use lurus_spec::file_tree::digest;
 
 use crate::migrations::SHARED_KUBECONFIG;
-use crate::plan::encryption::Pass;
+use crate::planner::encryption::Pass;
 use crate::repo::description::{self, Description, Warnings};
 use crate::repo::sync::{Mode, sync};
 use crate::repo::workspace::Workspace;

@@ -8,12 +8,12 @@ use sample::inventory::minimal::{hosts, inventory, networks};
 use super::*;
 use crate::Spec;
 use crate::backend::shell::Shell;
-use crate::check::check;
-use crate::plan::encryption;
+use crate::planner::encryption;
 use crate::repo::description::{self, Warnings};
 use crate::run::Consent;
 use crate::run::lock::HostLock;
 use crate::run::session::preview;
+use crate::safety::check;
 use crate::secrets::{self, Absent, Scope};
 use crate::step::Action;
 

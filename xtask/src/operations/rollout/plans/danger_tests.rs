@@ -204,7 +204,7 @@ impl Repository {
             anyway,
             _folder: TempDir::new().unwrap(),
         };
-        let in_use = former::in_use(commit.hosts_plan());
+        let in_use = former_hosts::in_use(commit.hosts_plan());
         observed
             .hosts
             .retain(|host, _| in_use.contains(host.as_str()));

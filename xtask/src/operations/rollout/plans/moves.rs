@@ -7,9 +7,9 @@ use lurus_spec::targets::Kept;
 use super::*;
 use crate::backend::answer::Answer;
 use crate::changes::danger::{Consents, of_step};
-use crate::check::members::{mixed_architectures, must_keep_serving};
 use crate::fixture::template::placed;
 use crate::observe::departures::Departures;
+use crate::safety::members::{mixed_architectures, must_keep_serving};
 
 const FIRST: (&str, u8) = ("node-1", 11);
 const SECOND: (&str, u8) = ("node-2", 12);
@@ -156,7 +156,7 @@ fn a_machine_stays_a_former_one_if_its_successor_takes_one_of_its_addresses() {
     let compiled = &PRIMARY_MOVED.compiled[0];
     let settings =
         THREE.compiled[0].record.to_string() + "host node-1 address = \"10.0.0.14 on floating\"\n";
-    let found = former::find(
+    let found = former_hosts::find(
         &compiled.plans["hosts"],
         &compiled.record,
         &BTreeMap::new(),

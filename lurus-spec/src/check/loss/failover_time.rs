@@ -1,0 +1,136 @@
+//! Compares each component's longest pause with the claimed failover time, and explains the sums.
+
+use std::collections::BTreeSet;
+
+use super::counterexample::except_call;
+use super::sites::site_claims;
+use super::{TimedClaim, client_conditions, timed_claims};
+use crate::component::{Check, Cluster, Rule, View, seconds, ticked};
+use crate::localization::listed;
+use crate::product::rules::failover::pause_of;
+use crate::report::Report;
+
+pub(super) const IN_TIME: Rule = Rule {
+    code: "L0240",
+    ensures: "Ensure every store, balanced service and virtual IP fails over within the claimed time.",
+    explain: r#"`cluster.survives_within(Loss::of(1).hosts(), "30s")` claims that clients on the other hosts are served again at most
+30 seconds after a host has gone silent. The compiler adds up the timers on each component's path, and refuses a sum above the claim.
+`cargo xtask explain failover` prints the sums, what they leave out, and the price of the timers.
+
+Claim a longer time, or shorten the timer that the finding names. To give one component more time, leave it out with
+`.except(&component)`, together with those that wait for it, and add a second claim that covers them.
+
+It is a warning if clients with default settings would miss the time, and a proxy can prevent that. Accept it if all your clients
+have the setting that it names."#,
+    source: "the timers of each product, and measurements of hosts that drop all packets",
+    check: Check::Described(in_time),
+};
+
+fn in_time(view: &View<'_>, report: &mut Report) {
+    // The time is claimed for the cluster as described. A platform that replaces components has timers of its own.
+    if view.site.platform.is_some() {
+        return;
+    }
+    for (component, _) in &view.declared {
+        let (name, origin) = component.meta().name.clone().into_parts();
+        let Some(pause) = pause_of(*component, &view.site) else {
+            continue;
+        };
+        let own = || component.meta().hosts().iter().copied().collect();
+        let hosts = pause.after_losing.clone().unwrap_or_else(own);
+        let claims = timed_claims(&view.site, &view.by_component, &name, &hosts);
+        let Some(TimedClaim {
+            time: claim,
+            waiting,
+            ..
+        }) = claims.into_iter().next()
+        else {
+            continue;
+        };
+        let (total, claimed) = (pause.total(), claim.value);
+        if total > claimed {
+            let mut finding = IN_TIME
+                .error(format!("`{name}` cannot fail over within {claimed}"))
+                .primary(claim.origin.clone(), "the claimed time")
+                .secondary(origin.clone(), format!("may pause for {}", seconds(total)));
+            for (time, step) in &pause.steps {
+                finding = finding.note(format!("{}: {step}", seconds(*time)));
+            }
+            let shortest = total.as_millis().div_ceil(1000);
+            let mut help = format!("claim `\"{shortest}s\"`, the shortest time that it can keep");
+            help.extend(pause.remedy.map(|remedy| format!("; for less, {remedy}")));
+            if !waiting.is_empty() {
+                let note = format!(
+                    "the claim leaves `{name}` out, but not {}",
+                    ticked(&waiting)
+                );
+                finding = finding.note(note);
+                let calls: String = waiting.into_iter().map(except_call).collect();
+                help += &format!("; or add `{calls}` to it");
+            }
+            report.push(finding.help(help));
+        }
+        if let (Some(setting), Some(advice)) = (pause.client_setting, pause.proxy_advice) {
+            report.push(
+                IN_TIME
+                    .warning(format!(
+                        "clients of `{name}` may wait for minutes at a lost host"
+                    ))
+                    .primary(origin, format!("they notice it only with {setting}"))
+                    .secondary(claim.origin.clone(), format!("the claim is {claimed}"))
+                    .help(advice),
+            );
+        }
+    }
+}
+
+/// The sites that do not fail over, the sum of each component that does, and what clients have to set, for a cluster that has passed its checks.
+pub fn explain_failover(cluster: &Cluster) -> String {
+    let view = View::new(cluster);
+    let mut text = String::new();
+    let mut said = BTreeSet::new();
+    for one in site_claims(&view.site, &view.by_component) {
+        for outage in &one.outages {
+            let sentence = format!("{} is down {}", one.site, outage.when());
+            if said.insert(sentence.clone()) {
+                text += &format!("{sentence}: the claim excepts {}\n", listed(&outage.causes));
+            }
+        }
+    }
+    for (component, _) in &view.declared {
+        let Some(pause) = pause_of(*component, &view.site) else {
+            continue;
+        };
+        let name = &component.meta().name.value;
+        let claim = match cluster.failover_time(name) {
+            Some(claim) => format!("{} claimed at {}", claim.value, claim.origin),
+            None => "no time is claimed".to_owned(),
+        };
+        text += &format!(
+            "{name} pauses for at most {} ({claim})\n",
+            seconds(pause.total())
+        );
+        for (time, step) in pause.steps {
+            text += &format!("  {:>5}  {step}\n", seconds(time));
+        }
+        if let Some(setting) = pause.client_setting {
+            text += &format!("  only if clients set {setting}\n");
+        }
+        for driver in pause.drivers {
+            text += &format!("    {driver}\n");
+        }
+        for what in pause.leaves_out {
+            text += &format!("  not counted: {what}\n");
+        }
+        for what in pause.price {
+            text += &format!("  price: {what}\n");
+        }
+    }
+    for it in client_conditions(&view.site, &view.by_component) {
+        text += &format!(
+            "{} keeps the claimed time only if its client of {} sets {}\n",
+            it.client, it.server, it.setting
+        );
+    }
+    text
+}

@@ -1,0 +1,128 @@
+//! The connections between hosts that are not encrypted, for findings and for the runbook.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::check::endpoint_in;
+use crate::component::monitoring::Observed;
+use crate::component::{
+    Declaration, Declarations, EndpointRef, Group, Reach, Site, Speaks, Transport, Way,
+};
+use crate::literal::Name;
+use crate::model::{HostRef, NetworkRef};
+use crate::report::Origin;
+
+/// An unencrypted connection from one host to another.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Plain<'a> {
+    /// Passwords come first.
+    pub(crate) kind: Kind,
+    pub(crate) from: &'a Name,
+    pub(crate) to: &'a Name,
+    pub(crate) origin: &'a Origin,
+    /// Whether both sides can speak TLS, so that only the description keeps it plain.
+    pub(crate) avoidable: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Kind {
+    /// A client logs in with a password.
+    LogsIn,
+    /// A client sends requests without a password.
+    Asks,
+    /// Members of one group talk to each other.
+    Agrees,
+    /// A collector reads metrics.
+    Scrapes,
+}
+
+/// Unencrypted connections between hosts, by the network of the listening side.
+pub(crate) fn plain<'v>(
+    declarations: &'v Declarations,
+    site: &Site<'_>,
+) -> BTreeMap<NetworkRef, BTreeSet<Plain<'v>>> {
+    let declared = declarations.iter().map(|(name, own)| (name, &**own));
+    let declared: &BTreeMap<&Name, &'v Declaration> = &declared.collect();
+    let groups: BTreeMap<&Name, (&Group, BTreeSet<HostRef>)> = declared
+        .values()
+        .flat_map(|declaration| &declaration.groups)
+        .map(|group| (&group.name, (group, group.hosts())))
+        .collect();
+    let mut fronts: BTreeMap<&EndpointRef, &Name> = BTreeMap::new();
+    for front in declared.values().flat_map(|own| &own.fronts) {
+        fronts.entry(&front.endpoint).or_insert(&front.group);
+    }
+    let mut crossing: BTreeMap<NetworkRef, BTreeSet<Plain<'v>>> = BTreeMap::new();
+    let mut say = |kind, from, to: &'v Group, origin, avoidable| {
+        let networks = to.members.iter().filter_map(|member| member.network);
+        for network in networks.collect::<BTreeSet<_>>() {
+            let said = Plain {
+                kind,
+                from,
+                to: &to.name,
+                origin,
+                avoidable,
+            };
+            crossing.entry(network).or_default().insert(said);
+        }
+    };
+    for (component, declaration) in declared {
+        for group in &declaration.groups {
+            let talks = !group.peer_ports.is_empty() && groups[&group.name].1.len() > 1;
+            if talks && !site.encryption(component).is_used() {
+                let (origin, avoidable) =
+                    (&group.members[0].origin, declaration.speaks == Speaks::Tls);
+                say(Kind::Agrees, &group.name, group, origin, avoidable);
+            }
+        }
+        for need in &declaration.needs {
+            let Some(endpoint) = endpoint_in(declared, &need.endpoint) else {
+                continue;
+            };
+            // A proxy connects to every member behind it, also if one is on its own host.
+            let mut fronted = declaration.fronts.iter();
+            let is_proxy =
+                declaration.edge.is_some() || fronted.any(|front| front.endpoint == need.endpoint);
+            let listens = match fronts.get(&need.endpoint).filter(|_| !is_proxy) {
+                Some(front) => Some(*front),
+                None => endpoint.group().map(|(group, _)| group),
+            };
+            let to = listens.and_then(|listens| groups.get(listens));
+            let (Some((_, from)), Some((to, at))) = (groups.get(&need.group), to) else {
+                continue;
+            };
+            let way = Way::of(declarations, declaration.group(&need.group), &need.endpoint);
+            let crosses = match endpoint.reach {
+                // Clients prefer a member or a balancer on their own host.
+                Reach::Any | Reach::Role if !is_proxy => {
+                    !matches!(way, Some(Way::Beside(_))) && !from.is_subset(at)
+                }
+                Reach::Any | Reach::Role | Reach::Each => from.union(at).count() > 1,
+            };
+            let cannot = declaration.speaks == Speaks::Plain;
+            let is_plain = endpoint.transport == Transport::Plain
+                || (cannot && endpoint.transport.is_of_cluster());
+            if crosses && is_plain {
+                let store = &need.endpoint.component;
+                let avoidable = !cannot
+                    && declared[store].speaks == Speaks::Tls
+                    && !site.encryption(store).is_used();
+                let kind = endpoint.login.as_ref().map_or(Kind::Asks, |_| Kind::LogsIn);
+                say(kind, &need.group, to, &need.origin, avoidable);
+            }
+        }
+        let observers = declaration.observers.iter();
+        let collectors = observers.filter(|observer| observer.sees == Observed::Metrics);
+        for (collector, from) in collectors.filter_map(|observer| groups.get(&observer.group)) {
+            for metrics in declared.values().flat_map(|other| &other.metrics) {
+                if let (Some(first), Some((to, at))) =
+                    (collector.members.first(), groups.get(&metrics.group))
+                    && !to.tls_ports.contains(&metrics.port)
+                    && from.union(at).nth(1).is_some()
+                {
+                    say(Kind::Scrapes, &collector.name, to, &first.origin, false);
+                }
+            }
+        }
+    }
+    crossing
+}

@@ -1,0 +1,494 @@
+//! Parses the text of a rule file into groups, and reports all mistakes at once.
+
+use crate::component::did_you_mean;
+use crate::component::monitoring::rule_files::{
+    Located, WrittenGroup, WrittenKind, WrittenRule, WrittenRules, WrittenText, template,
+};
+use crate::literal::Duration;
+use crate::model::RuleFile;
+use crate::promql::{self, Feature};
+use crate::report::{Code, Diagnostic, Lines};
+use crate::yaml::read::{Value, Written, read as read_yaml};
+
+/// The code for mistakes in the form of a rule file.
+const FORM: Code = Code::new("L1106");
+
+/// The folder in which the build looks for rule files.
+const FOLDER: &str = "spec/rules/";
+
+/// The extensions of rule files, in upper or lower case.
+const ENDINGS: [&str; 3] = ["yml", "yaml", "rules"];
+
+/// The keys of each table: `model/rulefmt/rulefmt.go` of [`promql::RELEASE`].
+const OF_GROUP: &[&str] = &[
+    "name",
+    "interval",
+    "query_offset",
+    "limit",
+    "labels",
+    "rules",
+];
+const OF_ALERT: &[&str] = &[
+    "alert",
+    "expr",
+    "for",
+    "keep_firing_for",
+    "labels",
+    "annotations",
+];
+const OF_RECORDING: &[&str] = &["record", "expr", "labels"];
+const OF_RULE: &[&str] = &[
+    "alert",
+    "record",
+    "expr",
+    "for",
+    "keep_firing_for",
+    "labels",
+    "annotations",
+];
+
+pub(super) fn read(file: &RuleFile) -> WrittenRules {
+    if file.path.starts_with(FOLDER) && !has_ending(&file.path) {
+        let title = format!("{} is ignored", file.path);
+        let rename = format!("rename it so that it ends with `.yml`, or move it out of {FOLDER}");
+        let place = Lines::of(&file.path, "").origin(0);
+        let finding = Diagnostic::warning(FORM, title).primary(place, "");
+        return WrittenRules {
+            stem: String::new(),
+            groups: Vec::new(),
+            mistakes: vec![finding.help(rename)],
+            features: Vec::new(),
+        };
+    }
+    let stem = stem(&file.path);
+    let mut reader = Reader {
+        lines: Lines::of(&file.path, &file.text),
+        mistakes: Vec::new(),
+        features: Vec::new(),
+    };
+    let can_be_copied = |c: char| c.is_ascii_alphanumeric() || matches!(c, '_' | '-' | '.');
+    if let Some(sign) = stem.chars().find(|sign| !can_be_copied(*sign)) {
+        let why = format!("`{stem}` is not a valid file name on a host: it contains `{sign}`");
+        let help =
+            "rename the file to one such as `alert_rules.yml`: letters, digits, `_`, `-` and `.`";
+        reader.tell(0, why, help);
+    }
+    let groups = match read_yaml(&file.text) {
+        Ok(document) => {
+            if let Some(next) = document.next {
+                let why = "the rules after this `---` would never be evaluated";
+                let finding = Diagnostic::warning(FORM, why)
+                    .primary(reader.lines.origin(next), "a second document begins here")
+                    .help("remove this line and the second `groups:`");
+                reader.mistakes.push(finding);
+            }
+            // A file with only comments has no rules yet.
+            document.root.map_or_default(|root| reader.file(&root))
+        }
+        Err(mistake) => {
+            let why = format!("{} is not valid YAML: {}", file.path, mistake.why);
+            let place = reader.lines.origin(mistake.at);
+            let finding = Diagnostic::error(FORM, why).primary(place, "");
+            reader.mistakes.push(finding);
+            Vec::new()
+        }
+    };
+    let mut mistakes: Vec<Diagnostic> = Vec::new();
+    for mistake in reader.mistakes {
+        // An alias is read at every place where it is used, so its mistakes repeat.
+        if !mistakes.contains(&mistake) {
+            mistakes.push(mistake);
+        }
+    }
+    WrittenRules {
+        stem,
+        groups,
+        mistakes,
+        features: reader.features,
+    }
+}
+
+/// The name of the generated copy: the path below `spec/rules/`, with `.` between folders and without the extension.
+fn stem(path: &str) -> String {
+    let below = path.strip_prefix(FOLDER);
+    let name = below.unwrap_or_else(|| path.rsplit('/').next().unwrap_or(path));
+    let ending = name.rsplit_once('.').filter(|_| has_ending(name));
+    ending.map_or(name, |(stem, _)| stem).replace('/', ".")
+}
+
+fn has_ending(path: &str) -> bool {
+    let ending = path.rsplit_once('.').map_or("", |(_, ending)| ending);
+    let mut endings = ENDINGS.iter();
+    endings.any(|known| known.eq_ignore_ascii_case(ending))
+}
+
+struct Reader<'f> {
+    lines: Lines<'f>,
+    mistakes: Vec<Diagnostic>,
+    features: Vec<Located<Feature>>,
+}
+
+/// The keys and values of a parsed table.
+struct Table<'w> {
+    /// The position where it begins.
+    at: usize,
+    entries: &'w [(Written, Written)],
+}
+
+impl<'w> Table<'w> {
+    fn find(&self, key: &str) -> Option<&'w Written> {
+        let mut entries = self.entries.iter();
+        let found = entries.find(|(other, _)| other.text() == Some(key));
+        found
+            .map(|(_, value)| value)
+            .filter(|value| !value.is_nothing())
+    }
+}
+
+impl Reader<'_> {
+    /// Records a mistake at a position.
+    fn tell(&mut self, at: usize, why: impl Into<String>, help: impl Into<String>) {
+        let finding = Diagnostic::error(FORM, why).primary(self.lines.origin(at), "");
+        self.mistakes.push(finding.help(help));
+    }
+
+    /// Notes a part that releases before this one refuse.
+    fn newer(&mut self, at: usize, name: String, since: &'static str) {
+        let (since, until) = (Some(since), None);
+        self.features.push(Located {
+            value: Feature {
+                at,
+                name,
+                since,
+                until,
+            },
+            origin: self.lines.origin(at),
+        });
+    }
+
+    fn file(&mut self, root: &Written) -> Vec<WrittenGroup> {
+        let Some(table) = self.table(root, "a rule file", &["groups"]) else {
+            return Vec::new();
+        };
+        let Some(groups) = table.find("groups") else {
+            return Vec::new();
+        };
+        let mut read: Vec<WrittenGroup> = Vec::new();
+        for item in self.list(groups, "`groups`") {
+            let Some(group) = self.group(item) else {
+                continue;
+            };
+            let name = &group.name.value;
+            if read.iter().any(|other| &other.name.value == name) {
+                let why = format!("two groups are named `{name}`");
+                let help = "merge them, or rename one";
+                self.tell(item.source.start, why, help);
+            }
+            read.push(group);
+        }
+        read
+    }
+
+    fn group(&mut self, item: &Written) -> Option<WrittenGroup> {
+        let table = self.table(item, "a group", OF_GROUP)?;
+        let name = self.needed(&table, "name", "the group");
+        let name = name.and_then(|name| self.name(name, "a group"));
+        let interval = table
+            .find("interval")
+            .and_then(|value| self.time(value, "interval"));
+        // An interval of 0 means the collector's own.
+        let interval = interval.filter(|time| time.value != Duration::millis(0));
+        for (key, since) in [("query_offset", "2.53"), ("labels", "3.0")] {
+            if let Some(value) = table.find(key) {
+                self.newer(value.source.start, format!("`{key}` of a group"), since);
+            }
+        }
+        let query_offset = table
+            .find("query_offset")
+            .and_then(|value| self.time(value, "query_offset"));
+        let labels = self.texts(&table, "labels", false);
+        let limit = table.find("limit").and_then(|value| {
+            let number = value.text().and_then(whole);
+            if number.is_none() {
+                let help = "write a whole number, or leave it out";
+                self.tell(
+                    value.source.start,
+                    "`limit` must be a number of results",
+                    help,
+                );
+            }
+            number
+        });
+        let rules = table.find("rules");
+        let rules = rules.map_or_default(|rules| self.list(rules, "`rules`"));
+        let rules = rules
+            .into_iter()
+            .filter_map(|rule| self.rule(rule))
+            .collect();
+        Some(WrittenGroup {
+            name: name?,
+            interval,
+            query_offset,
+            limit,
+            labels,
+            rules,
+        })
+    }
+
+    fn rule(&mut self, item: &Written) -> Option<WrittenRule> {
+        let at = item.source.start;
+        let Value::Map(entries) = &item.value else {
+            let help = "write `- alert: …` with `expr: …` below it";
+            self.tell(at, "a rule must be a mapping", help);
+            return None;
+        };
+        let has = |key: &str| {
+            let says = |value: &Written| !value.is_nothing() && value.text() != Some("");
+            let mut entries = entries.iter();
+            entries.any(|(other, value)| other.text() == Some(key) && says(value))
+        };
+        let (kind, what, key, keys) = match (has("alert"), has("record")) {
+            (true, false) => (WrittenKind::Alert, "an alert", "alert", OF_ALERT),
+            (false, true) => (
+                WrittenKind::Recording,
+                "a recording rule",
+                "record",
+                OF_RECORDING,
+            ),
+            (true, true) => {
+                let why = "a rule cannot have both `alert` and `record`";
+                self.tell(at, why, "split it into two rules");
+                return None;
+            }
+            (false, false) => {
+                self.unknown(entries.iter(), "a rule", OF_RULE);
+                let help = "write `alert: …` or `record: …` with a name";
+                self.tell(at, "this rule has neither `alert` nor `record`", help);
+                return None;
+            }
+        };
+        let is_recording = kind == WrittenKind::Recording;
+        // A key of the other kind of rule is allowed if its value is empty.
+        let said = entries.iter().filter(|(key, value)| {
+            let key = key.text().unwrap_or_default();
+            !(says_nothing(value) && (is_recording || key == "record") && OF_RULE.contains(&key))
+        });
+        self.unknown(said, what, keys);
+        let table = Table { at, entries };
+        let name = self.needed(&table, key, "the rule");
+        let name = name.and_then(|name| self.name(name, key));
+        let expression = self.needed(&table, "expr", "the rule");
+        let expression = expression.and_then(|value| self.text(value, "`expr`"));
+        let mut time = |key: &str| table.find(key).and_then(|value| self.time(value, key));
+        let (hold, keep_firing) = match kind {
+            WrittenKind::Alert => (time("for"), time("keep_firing_for")),
+            WrittenKind::Recording => (None, None),
+        };
+        // Only the texts of alerts are templates.
+        let labels = self.texts(&table, "labels", !is_recording);
+        let annotations = self.texts(&table, "annotations", !is_recording);
+        let name = name?;
+        if is_recording && !is_plain(&name.value, "_:") {
+            self.newer(at, format!("series such as `{}`", name.value), "3.2");
+        }
+        if is_recording && name.value.contains(['{', '}']) {
+            let title = format!("`{}` is not a valid series name", name.value);
+            let finding = Diagnostic::error(FORM, title)
+                .primary(name.origin.clone(), "a name cannot contain braces")
+                .help("write one such as `job:http_requests:rate5m`, and labels under `labels:`");
+            self.mistakes.push(finding);
+        }
+        Some(WrittenRule {
+            kind,
+            name,
+            expression: expression?,
+            hold,
+            keep_firing: keep_firing.map(|time| time.value),
+            labels,
+            annotations,
+        })
+    }
+
+    fn texts(
+        &mut self,
+        table: &Table<'_>,
+        key: &str,
+        are_templates: bool,
+    ) -> Vec<(Located<String>, WrittenText)> {
+        let Some(value) = table.find(key) else {
+            return Vec::new();
+        };
+        let Value::Map(entries) = &value.value else {
+            let why = format!("`{key}` must be a mapping of strings");
+            let help = format!("write `{key}:`, and below it one `name: value` on each line");
+            self.tell(value.source.start, why, help);
+            return Vec::new();
+        };
+        let mut texts = Vec::new();
+        for (name, text) in entries {
+            let at = name.source.start;
+            let Some(name) = self.name(name, key) else {
+                continue;
+            };
+            if !is_plain(&name.value, "_") {
+                self.newer(at, format!("names such as `{}`", name.value), "3.0");
+            }
+            // Annotations do not reserve this name.
+            if key == "labels" && name.value == "__name__" {
+                let title = "a label cannot be called `__name__`";
+                let finding = Diagnostic::error(FORM, title)
+                    .primary(name.origin.clone(), "this is the name of the series")
+                    .help("write another one, such as `severity`");
+                self.mistakes.push(finding);
+            }
+            let Some(text) = self.text(text, &format!("`{}`", name.value)) else {
+                continue;
+            };
+            if are_templates && let Err(wrong) = template::look(&text.text) {
+                let title = format!("`{}` is not a valid template: {}", name.value, wrong.why);
+                let finding = Diagnostic::error(FORM, title)
+                    .primary(text.place(wrong.at), "")
+                    .help(wrong.help);
+                self.mistakes.push(finding);
+            }
+            texts.push((name, text));
+        }
+        texts
+    }
+
+    /// Returns the table after checking its keys against the allowed ones.
+    fn table<'w>(&mut self, item: &'w Written, what: &str, keys: &[&str]) -> Option<Table<'w>> {
+        let at = item.source.start;
+        let Value::Map(entries) = &item.value else {
+            let help = format!("write `{}: …`", keys[0]);
+            self.tell(at, format!("{what} must be a mapping"), help);
+            return None;
+        };
+        self.unknown(entries.iter(), what, keys);
+        Some(Table { at, entries })
+    }
+
+    fn unknown<'w>(
+        &mut self,
+        entries: impl Iterator<Item = &'w (Written, Written)>,
+        what: &str,
+        keys: &[&str],
+    ) {
+        for (key, _) in entries {
+            let name = key.text().unwrap_or_default();
+            if keys.contains(&name) {
+                continue;
+            }
+            let otherwise = format!("the keys are `{}`", keys.join("`, `"));
+            let help = did_you_mean(name, keys.iter().copied(), otherwise);
+            let why = format!("unknown key `{name}` in {what}");
+            self.tell(key.source.start, why, help);
+        }
+    }
+
+    fn needed<'w>(&mut self, table: &Table<'w>, key: &str, what: &str) -> Option<&'w Written> {
+        let found = table.find(key);
+        if found.is_none() {
+            let help = format!("write `{key}: …`");
+            self.tell(table.at, format!("{what} has no `{key}`"), help);
+        }
+        found
+    }
+
+    /// The items of a list. Items with only a dash are skipped.
+    fn list<'w>(&mut self, value: &'w Written, what: &str) -> Vec<&'w Written> {
+        match &value.value {
+            Value::Seq(items) => items.iter().filter(|item| !item.is_nothing()).collect(),
+            Value::Text(_) | Value::Map(_) => {
+                let help = "begin each of its items with `- `";
+                self.tell(value.source.start, format!("{what} must be a list"), help);
+                Vec::new()
+            }
+        }
+    }
+
+    fn name(&mut self, value: &Written, what: &str) -> Option<Located<String>> {
+        let origin = self.lines.origin(value.source.start);
+        let name = self.text(value, &format!("the name in `{what}`"))?;
+        if name.text.is_empty() {
+            let why = format!("the name in `{what}` is empty");
+            self.tell(value.source.start, why, "write a name");
+            return None;
+        }
+        Some(Located {
+            value: name.text,
+            origin,
+        })
+    }
+
+    fn time(&mut self, value: &Written, key: &str) -> Option<Located<Duration>> {
+        let text = value.text().unwrap_or_default();
+        // 0 is the only duration that needs no unit.
+        let read = match text {
+            "0" => Ok(Duration::millis(0)),
+            _ => promql::duration(text, value.source.start),
+        };
+        match read {
+            Ok(time) => Some(Located {
+                value: time,
+                origin: self.lines.origin(value.source.start),
+            }),
+            Err(mistake) => {
+                let help = format!("write `{key}: 5m`");
+                self.tell(mistake.at, format!("`{key}` is not a duration"), help);
+                None
+            }
+        }
+    }
+
+    fn text(&mut self, value: &Written, what: &str) -> Option<WrittenText> {
+        let at = value.source.start;
+        let Some(text) = value.text() else {
+            let help = "write a string, in quotes if it contains YAML special characters";
+            self.tell(at, format!("{what} is not a string"), help);
+            return None;
+        };
+        // An empty label removes the label.
+        let text = if value.is_nothing() { "" } else { text };
+        // These characters would be mistaken for placeholders that a target fills in.
+        let is_private = |sign: &char| ('\u{F0000}'..='\u{FFFFF}').contains(sign);
+        if let Some(sign) = text.chars().find(is_private) {
+            let why = format!("{what} contains {}", sign.escape_unicode());
+            self.tell(at, why, "remove that unprintable character");
+            return None;
+        }
+        let places = value.places(self.lines.text()).into_iter();
+        Some(WrittenText {
+            text: text.to_owned(),
+            origin: self.lines.origin(at),
+            places: places
+                .map(|(at, byte)| (at, self.lines.origin(byte)))
+                .collect(),
+        })
+    }
+}
+
+/// Whether a name has only letters, digits and these signs, as all names had before Prometheus 3.
+fn is_plain(name: &str, signs: &str) -> bool {
+    let is_part = |c: char| c.is_ascii_alphanumeric() || signs.contains(c);
+    name.chars().all(is_part) && !name.starts_with(|c: char| c.is_ascii_digit())
+}
+
+/// True when a value means the same as a missing one.
+fn says_nothing(value: &Written) -> bool {
+    match &value.value {
+        Value::Text(scalar) => {
+            let is_no_time =
+                |text| promql::duration(text, 0).is_ok_and(|time| time == Duration::millis(0));
+            value.is_nothing() || matches!(&*scalar.text, "" | "0") || is_no_time(&scalar.text)
+        }
+        Value::Seq(_) => false,
+        Value::Map(entries) => entries.is_empty(),
+    }
+}
+
+/// A whole number in YAML notation. A negative number counts as 0.
+fn whole(text: &str) -> Option<u32> {
+    let number: f64 = text.replace('_', "").parse().ok()?;
+    (number.fract() == 0.0).then(|| number.clamp(0.0, u32::MAX.into()) as u32)
+}

@@ -1,0 +1,312 @@
+//! Restores of tables and databases of PostgreSQL. They come from a recovered server, while the store keeps serving.
+
+use super::actions::{Line, Program, RESTORE, RESTORE_IF_CURRENT, TIME, manual, run};
+use super::{Restore, list_times, text};
+use crate::localization::Words;
+use crate::plan::Instruction;
+use crate::plan::automation::Effect::{Change, Check, Destroy, Scratch, Stream};
+use crate::plan::automation::{AutomatedStep, Pick};
+use crate::product::backups::layout::{Group, Layout, StoreLayout};
+
+const DROPPED: Program = &["sh", "/etc/pgbackrest/dropped.sh"];
+const ONE_TABLE: Program = &["sh", "/etc/pgbackrest/one-table.sh"];
+const ONE_DATABASE: Program = &["sh", "/etc/pgbackrest/one-database.sh"];
+const PATRONICTL: Program = &["patronictl", "-c", "/etc/patroni/patroni.yml"];
+
+pub(super) fn restores(
+    layout: &Layout<'_>,
+    store: &StoreLayout<'_>,
+    group: &Group<'_>,
+) -> [Restore; 4] {
+    let parts = Parts {
+        layout,
+        store,
+        group,
+    };
+    [
+        parts.past(),
+        parts.rows_wrong(),
+        parts.table_dropped(),
+        parts.database_wrong(),
+    ]
+}
+
+struct Parts<'a> {
+    layout: &'a Layout<'a>,
+    store: &'a StoreLayout<'a>,
+    group: &'a Group<'a>,
+}
+
+impl Parts<'_> {
+    fn past(&self) -> Restore {
+        let (store, name) = (self.store, self.store.name);
+        let explains = text::past(self.layout.folder, name);
+        let mut restore = Restore::new(format!("past-{name}"), text::past_title(name), explains);
+
+        restore.command("restore", name, "past:flag to:position");
+        restore.automated([
+            self.check_past("check-recover <to>"),
+            self.recover("recover <to>"),
+        ]);
+
+        restore.command(
+            "restore",
+            name,
+            "dump:text to:position? database:text? table:text?",
+        );
+        restore.automated([
+            self.check_past("check-recover <to>"),
+            self.recover("check-dump <database> <table> <to>"),
+            store
+                .step("dump", Stream, "write the dump")
+                .attached()
+                .with([self.in_past("dump <database> <table> <to>")]),
+        ]);
+
+        restore.command("restore", name, "past:flag discard:flag");
+        let members = self.group.members.iter();
+        let lines = members.map(|member| run(Pick::Running.of(member), RESTORE, "discard"));
+        let discard = store.step("discard-past", Scratch, "delete the recovered server");
+        restore.automated([discard.with(lines)]);
+
+        let query = "enter psql -d DATABASE -c QUERY";
+        restore.by_hand(self.manual(text::recover_past(), RESTORE, format!("recover {TIME}")));
+        restore.by_hand(self.manual(text::query_past(), RESTORE, query));
+        restore.by_hand(self.manual(text::discard_past(), RESTORE, "discard"));
+        restore
+    }
+
+    fn rows_wrong(&self) -> Restore {
+        const REST: &str = "database:text? state:found bytes:found";
+        let (store, name) = (self.store, self.store.name);
+        let mut restore = Restore::new(
+            format!("rows-wrong-{name}"),
+            text::rows_title(name),
+            text::rows(),
+        );
+
+        restore.command("restore", name, &format!("table:text to:position? {REST}"));
+        restore.automated(self.load_rows(""));
+
+        let merge = store.step(
+            "merge-rows",
+            Change,
+            "add the missing rows; writes to the table wait",
+        );
+        let swap = store.step(
+            "swap-rows",
+            Destroy,
+            "swap the rows in; writes to the table wait",
+        );
+        for (flag, apply) in [("merge", merge), ("swap", swap)] {
+            let apply = apply
+                .attached()
+                .with([self.in_primary(format!("{flag}-table <database> <table> <state>"))]);
+            let fits = store
+                .step("rows-fit", Check, "the restored rows fit the table")
+                .with([self.in_primary(format!("check-{flag}-table <database> <table>"))]);
+            restore.command("restore", name, &format!("table:text {flag}:flag {REST}"));
+            // A merge takes no live row back, so what a service remembers stays true.
+            let with_clients = |apply| match flag {
+                "swap" => [store.stop_clients(), Some(apply), store.start_clients()],
+                _ => [None, Some(apply), None],
+            };
+            restore.automated([fits, self.check_room()]);
+            restore.automated(with_clients(apply.clone()).into_iter().flatten());
+
+            restore.command(
+                "restore",
+                name,
+                &format!("table:text to:position {flag}:flag {REST}"),
+            );
+            restore.automated(self.load_rows(flag));
+            let apply = AutomatedStep {
+                question: (flag == "merge").then_some("merge these rows?"),
+                ..apply
+            };
+            restore.automated(with_clients(apply).into_iter().flatten());
+        }
+
+        restore.command("restore", name, "table:text discard:flag database:text?");
+        let discard = store.step("discard-rows", Change, "drop the restored table");
+        restore.automated([discard.with([self.in_primary("discard-table <database> <table>")])]);
+
+        self.find_primary(&mut restore);
+        let load = format!("table DATABASE TABLE {TIME}");
+        restore.by_hand(self.manual(text::restore_rows(), RESTORE, load));
+        restore.by_hand(self.manual(text::merge_rows(), RESTORE, "merge-table DATABASE TABLE"));
+        restore.by_hand(self.manual(
+            text::check_swap(),
+            RESTORE,
+            "check-swap-table DATABASE TABLE",
+        ));
+        self.swap_by_hand(
+            &mut restore,
+            self.manual(text::swap_rows(), RESTORE, "swap-table DATABASE TABLE"),
+        );
+        restore
+    }
+
+    fn table_dropped(&self) -> Restore {
+        let name = self.store.name;
+        let explains = text::dropped(self.layout.folder, name);
+        let mut restore = Restore::new(
+            format!("table-dropped-{name}"),
+            text::dropped_title(name),
+            explains,
+        );
+        self.find_primary(&mut restore);
+        let list = self.manual(text::list_drops(), DROPPED, "1");
+        restore.by_hand(list.expect("…  0/…  DATABASE  … files dropped\n…"));
+        restore.by_hand(Instruction::say(text::table_still_exists(name)));
+        let load = self.manual(text::restore_table(), ONE_TABLE, "DATABASE TABLE MOMENT");
+        restore.by_hand(load.expect("copied …\n…\nTABLE is back with … rows."));
+        restore.by_hand(Instruction::say(text::complete_table()));
+        restore
+    }
+
+    fn database_wrong(&self) -> Restore {
+        let (store, name) = (self.store, self.store.name);
+        let mut restore = Restore::new(
+            format!("database-wrong-{name}"),
+            text::database_title(name),
+            text::database(),
+        );
+
+        restore.command(
+            "restore",
+            name,
+            "database:text to:position? state:found bytes:found",
+        );
+        restore.automated(self.load_database(""));
+
+        let exists = store
+            .step("database-exists", Check, "there is a restored database")
+            .with([self.in_primary("check-swap-database <database>")]);
+        let swap = store
+            .step("swap-database", Destroy, "swap the database in")
+            .attached()
+            .with([self.in_primary("swap-database <database> <state>")]);
+        restore.command("restore", name, "database:text swap:flag state:found");
+        let swap = [store.stop_clients(), Some(swap), store.start_clients()];
+        restore.automated([exists]);
+        restore.automated(swap.iter().flatten().cloned());
+
+        restore.command(
+            "restore",
+            name,
+            "database:text to:position swap:flag state:found bytes:found",
+        );
+        restore.automated(self.load_database("swap"));
+        restore.automated(swap.into_iter().flatten());
+
+        restore.command("restore", name, "database:text discard:flag");
+        let discard = store.step("discard-database", Change, "drop the restored database");
+        restore.automated([discard.with([self.in_primary("discard-database <database>")])]);
+
+        self.find_primary(&mut restore);
+        restore.by_hand(list_times(self.layout, &[store]));
+        let load = self.manual(
+            text::restore_database(),
+            ONE_DATABASE,
+            format!("DATABASE {TIME}"),
+        );
+        restore.by_hand(
+            load.expect("copied …\n…\nDATABASE is back under the name DATABASE_restored."),
+        );
+        restore.by_hand(Instruction::say(text::inspect_database()));
+        let swap = self.manual(text::swap_database(), ONE_DATABASE, "DATABASE --use");
+        self.swap_by_hand(
+            &mut restore,
+            swap.expect(
+                "Clients get the restored DATABASE from now on. \
+             DATABASE_before has what they had, and lets nobody in.",
+            ),
+        );
+        restore.by_hand(Instruction::say(text::after_database()));
+        restore
+    }
+
+    fn swap_by_hand(&self, restore: &mut Restore, swap: Instruction) {
+        let (store, name) = (self.store, self.store.name);
+        if let Some(step) = store.stop_clients() {
+            restore.by_hand(manual(text::stop_clients(name), step.lines));
+        }
+        restore.by_hand(swap);
+        if let Some(step) = store.start_clients() {
+            restore.by_hand(manual(text::start_clients(name), step.lines));
+        }
+    }
+
+    /// `then` tells the program what follows: `merge`, `swap` or nothing.
+    fn load_rows(&self, then: &str) -> [AutomatedStep; 4] {
+        let arguments = format!("<database> <table> <to> {then}");
+        [
+            self.check_past(format!("check-table {arguments}")),
+            self.recover(format!("weigh-table {arguments}")),
+            self.check_room(),
+            self.store
+                .step("load-rows", Change, "restore the rows beside the live ones")
+                .attached()
+                .with([self.in_past(format!("table {arguments}"))]),
+        ]
+    }
+
+    fn load_database(&self, then: &str) -> [AutomatedStep; 4] {
+        let title = "restore the database beside the live one";
+        [
+            self.check_past(format!("check-database <database> <to> {then}")),
+            self.recover("weigh-database <database> <to>"),
+            self.check_room(),
+            self.store
+                .step("load-database", Change, title)
+                .attached()
+                .with([self.in_past(format!("database <database> <to> {then}"))]),
+        ]
+    }
+
+    fn check_past(&self, arguments: impl AsRef<str>) -> AutomatedStep {
+        let title = "the backups reach the target, and a member has the disk space";
+        let line = run(
+            Pick::Past.of(self.group.first),
+            RESTORE_IF_CURRENT,
+            arguments,
+        );
+        self.store.step("can-recover", Check, title).with([line])
+    }
+
+    fn recover(&self, arguments: impl AsRef<str>) -> AutomatedStep {
+        self.store
+            .step("recover", Scratch, "recover the past beside the live data")
+            .attached()
+            .with([self.in_past(arguments)])
+    }
+
+    fn check_room(&self) -> AutomatedStep {
+        let lines = self.group.members.iter().map(|member| {
+            let arguments = format!("check-room {member} <bytes>");
+            run(Pick::Running.of(member), RESTORE, arguments)
+        });
+        self.store
+            .step("has-room", Check, "each member has the disk space")
+            .with(lines)
+    }
+
+    fn find_primary(&self, restore: &mut Restore) {
+        if self.group.elects && self.group.members.len() > 1 {
+            restore.by_hand(self.manual(text::find_primary(self.group.first), PATRONICTL, "list"));
+        }
+    }
+
+    fn in_past(&self, arguments: impl AsRef<str>) -> Line {
+        run(Pick::Past.of(self.group.first), RESTORE, arguments)
+    }
+
+    fn in_primary(&self, arguments: impl AsRef<str>) -> Line {
+        run(Pick::Primary.of(self.group.first), RESTORE, arguments)
+    }
+
+    fn manual(&self, says: Words, program: Program, arguments: impl AsRef<str>) -> Instruction {
+        manual(says, [run(self.group.first, program, arguments)])
+    }
+}

@@ -1,0 +1,51 @@
+//! The connections between components, as a Mermaid diagram.
+//!
+//! Forges lay it out, so it has no coordinates that a new component would move.
+
+use crate::markdown::{Block, Markdown};
+use crate::runbook::picture::{MOST_COMPONENTS, Topology};
+
+/// `None` if there is nothing to draw, or too much to read.
+pub(super) fn diagram(topology: &Topology) -> Option<Block> {
+    let components = &topology.components;
+    if components.is_empty() || components.len() > MOST_COMPONENTS {
+        return None;
+    }
+    let mut text = "```mermaid\nflowchart TD\n".to_owned();
+    for (index, component) in components.iter().enumerate() {
+        let (name, kind) = (&component.name, escaped(&component.kind));
+        let own = id("c", name);
+        let caption = match component.members {
+            0 => kind,
+            members => format!("{kind} × {members}"),
+        };
+        text += &format!("  {own}[\"{name}<br/>{caption}\"]\n");
+        for (range, port) in &component.open {
+            let outside = id("outside", range);
+            text += &format!("  {outside}([\"{range}\"]) -->|{port}| {own}\n");
+        }
+        for (_, to) in topology.flows.iter().filter(|(from, _)| *from == index) {
+            text += &format!("  {own} --> {}\n", id("c", &components[*to].name));
+        }
+    }
+    Some(Block::Paragraph(Markdown::written(text + "```")))
+}
+
+/// Punctuation, and words such as `end`, mean something to Mermaid.
+fn id(prefix: &str, name: &str) -> String {
+    let name = name.replace(|c: char| !c.is_ascii_alphanumeric(), "_");
+    format!("{prefix}_{name}")
+}
+
+/// The kind of a user's component may be any text.
+fn escaped(text: &str) -> String {
+    let mut escaped = String::new();
+    for c in text.chars() {
+        if c.is_alphanumeric() || c == '-' {
+            escaped.push(c);
+        } else {
+            escaped += &format!("#{};", u32::from(c));
+        }
+    }
+    escaped
+}

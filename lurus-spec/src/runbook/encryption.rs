@@ -1,0 +1,59 @@
+//! The encryption state of each store, and what remains unencrypted.
+//!
+//! In: facts and phrases. Out: blocks; none for a cluster without encryption.
+
+use std::collections::BTreeSet;
+
+use crate::check::plaintext::{Kind, plain};
+use crate::markdown::{Block, Markdown};
+use crate::runbook::Facts;
+use crate::runbook::blocks::{head, heading, sentence};
+use crate::runbook::phrases::Phrases;
+
+pub(super) fn encryption(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
+    let stores = &facts.plan().encrypted;
+    if !stores.values().any(|store| store.state.is_served()) {
+        return Vec::new();
+    }
+    let states = stores.iter().map(|(name, store)| {
+        let means = phrases.encryption_means[store.state as usize];
+        vec![
+            Markdown::text(name),
+            Markdown::code(store.state.as_str()),
+            Markdown::text(means),
+        ]
+    });
+    let mut blocks = vec![
+        heading(2, phrases.encryption),
+        Block::Table(head(phrases.encryption_head), states.collect()),
+    ];
+    let mut rows = BTreeSet::new();
+    for (network, connections) in plain(&facts.checked.declarations, &facts.checked.site) {
+        for said in connections {
+            rows.insert((network, said.kind, said.from, said.to));
+        }
+    }
+    let rows = rows.iter().map(|(network, kind, from, to)| {
+        let [passwords, requests, peers, metrics] = phrases.plain_kinds;
+        let what = match kind {
+            Kind::LogsIn => passwords,
+            Kind::Asks => requests,
+            Kind::Agrees => peers,
+            Kind::Scrapes => metrics,
+        };
+        vec![
+            Markdown::text(network.name()),
+            Markdown::text(from),
+            Markdown::text(to),
+            Markdown::text(what),
+        ]
+    });
+    match rows.len() {
+        0 => blocks.push(sentence(phrases.nothing_plain)),
+        _ => blocks.extend([
+            sentence(phrases.plain_says),
+            Block::Table(head(phrases.plain_head), rows.collect()),
+        ]),
+    }
+    blocks
+}

@@ -1,0 +1,44 @@
+//! The page about one host at a time: reboots, maintenance, and what is unavailable meanwhile.
+//!
+//! In: facts and phrases. Out: blocks.
+
+use crate::check::loss::outages;
+use crate::markdown::{Block, Markdown};
+use crate::runbook::blocks::{head, sentence};
+use crate::runbook::pages::{Page, Sheet};
+use crate::runbook::{Part, SEPARATOR};
+
+pub(super) fn page(sheet: &Sheet<'_>, part: &Part<'_>) -> Vec<Block> {
+    let (phrases, folder, target) = (sheet.phrases, &part.plan.folder, part.target.name());
+    let texts = &phrases.host;
+    let mut blocks = sheet.head(texts.title);
+    let front = (phrases.front)(folder.as_str(), target);
+    let front = Markdown::text(front).link(sheet.to(Page::Front(target)));
+    let links = [Some(front), sheet.other_language()].into_iter().flatten();
+    if let Some(last) = blocks.last_mut() {
+        *last = Block::Paragraph(Markdown::joined(links, SEPARATOR));
+    }
+    for (says, command, end) in [
+        (texts.reboot, "reboot", ""),
+        (texts.take_out, "maintenance", ""),
+        (texts.put_back, "maintenance", " --end"),
+    ] {
+        let typed = format!("cargo xtask {command} {folder} HOST --on {target}{end}");
+        blocks.push(Block::Together(vec![
+            sentence(says),
+            Block::Commands(typed),
+        ]));
+    }
+    let mut rows = Vec::new();
+    for (host, stopped) in outages(sheet.facts.checked) {
+        for name in stopped {
+            if part.components().any(|known| known == name) {
+                rows.push(vec![Markdown::text(host), Markdown::text(name)]);
+            }
+        }
+    }
+    if !rows.is_empty() {
+        blocks.push(Block::Table(head(texts.columns), rows));
+    }
+    blocks
+}

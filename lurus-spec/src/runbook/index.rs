@@ -1,0 +1,195 @@
+//! The runbook's index, in the cluster's folder: which page is about what.
+//!
+//! In: facts and phrases. Out: blocks.
+
+use crate::file_tree::header;
+use crate::literal::Name;
+use crate::markdown::{Block, Markdown};
+use crate::plan::{Kind, ProcedureKind};
+use crate::runbook::SEPARATOR;
+use crate::runbook::blocks::{head, heading, names, sentence};
+use crate::runbook::diagram::diagram;
+use crate::runbook::pages::{CHANGE_SECRET, ORDER, Page, START, Sheet, anchor, chapter_page};
+use crate::runbook::topology::topology;
+
+pub(super) fn page(sheet: &Sheet<'_>) -> Vec<Block> {
+    let (facts, phrases) = (sheet.facts, sheet.phrases);
+    let plan = facts.plan();
+    let mut blocks = vec![
+        Block::Comment(header(&plan.folder)),
+        heading(1, plan.folder.as_str()),
+    ];
+    blocks.extend(sheet.other_language().map(Block::Paragraph));
+    blocks.push(sentence(phrases.generated));
+    if plan.cluster != plan.folder {
+        blocks.push(sentence((phrases.known_as)(plan.cluster.as_str())));
+    }
+    blocks.push(sentence(phrases.parts));
+    blocks.push(chapters(sheet));
+    blocks.push(sentence((phrases.layout_link)(&sheet.to(Page::Layout))));
+    if let Some(diagram) = diagram(&topology(facts.checked, plan)) {
+        blocks.extend([sentence(phrases.diagram_says), diagram]);
+    }
+    blocks.push(sentence((phrases.picture)(plan.folder.as_str())));
+    blocks.extend(connect(sheet));
+    blocks.push(heading(2, phrases.components));
+    blocks.push(start_files(sheet));
+    blocks.push(components_table(sheet));
+    blocks
+}
+
+fn start_files(sheet: &Sheet<'_>) -> Block {
+    let links = sheet.facts.parts.iter().filter_map(|part| {
+        let file = part.target.start_file(part.plan)?;
+        let path = format!("{}/{file}", part.target.name());
+        Some(Markdown::code(&path).link(path))
+    });
+    let says = Markdown::written(sheet.phrases.start_files);
+    let links = Markdown::joined(links, SEPARATOR);
+    Block::Paragraph(Markdown::joined([says, links], " "))
+}
+
+/// Links to what the first member of a component reads: the programs' own files, or else its folder.
+fn configuration(sheet: &Sheet<'_>, component: &Name) -> Option<Markdown> {
+    sheet.facts.parts.iter().find_map(|part| {
+        let mut workloads = part.plan.workloads.iter();
+        let workload =
+            workloads.find(|own| &own.component == component && own.kind == Kind::Service)?;
+        let member = workload.members.first()?;
+        let folder = part.target.config_folder(member)?;
+        let folder = format!("{}/{folder}", part.target.name());
+        let mut links = Vec::new();
+        for directory in workload.config_of(member) {
+            let name = directory.mount.file_name();
+            let files = directory.files.iter().map(|file| file.name.as_ref());
+            for file in files.filter(|file| is_main_file(name, file)) {
+                links.push(Markdown::code(file).link(format!("{folder}/{name}/{file}")));
+            }
+        }
+        if links.is_empty() && workload.config_of(member).next().is_some() {
+            links.push(Markdown::code(format!("{}/", member.name)).link(folder));
+        }
+        Some(Markdown::joined(links, sheet.phrases.comma))
+    })
+}
+
+/// Whether a file is the configuration of a program, as opposed to a script, a dashboard or one of many rules.
+fn is_main_file(folder: &str, file: &str) -> bool {
+    match file.rsplit_once('.') {
+        None => file.ends_with("file"),
+        Some((_, "cfg" | "conf" | "ini" | "xml")) => true,
+        Some((stem, "json" | "yaml" | "yml")) => stem == folder,
+        Some(_) => false,
+    }
+}
+
+/// What clients outside the cluster need.
+fn connect(sheet: &Sheet<'_>) -> Vec<Block> {
+    let phrases = sheet.phrases;
+    let parts = sheet.facts.parts.iter();
+    let mut ways = Vec::from_iter(parts.flat_map(|part| &part.plan.ways_in));
+    ways.sort_by_key(|way| phrases.say(&way.title));
+    let mut blocks = Vec::from_iter(ways.first().map(|_| heading(2, phrases.connect)));
+    for way in ways {
+        blocks.push(heading(3, phrases.say(&way.title)));
+        for (says, text) in &way.paragraphs {
+            blocks.push(sentence(phrases.say(says)));
+            blocks.extend(text.clone().map(Block::Output));
+        }
+    }
+    blocks
+}
+
+/// A row for each chapter, with a link for each target.
+fn chapters(sheet: &Sheet<'_>) -> Block {
+    let phrases = sheet.phrases;
+    let has = |kind| sheet.facts.parts.iter().any(|part| part.has(kind));
+    let mut chapters = vec![
+        (anchor(ProcedureKind::Check), phrases.wrong),
+        (START, phrases.start),
+        (ORDER, phrases.order),
+    ];
+    for (kind, (title, _)) in [
+        (ProcedureKind::Recovery, phrases.recovery),
+        (ProcedureKind::Switchover, phrases.switchover),
+        (ProcedureKind::FailBack, phrases.fail_back),
+        (ProcedureKind::Resize, phrases.resize),
+        (ProcedureKind::Move, phrases.moving),
+    ] {
+        let is_rare = matches!(kind, ProcedureKind::Recovery | ProcedureKind::Resize);
+        if !is_rare || has(kind) {
+            let at = if kind == ProcedureKind::Recovery {
+                1
+            } else {
+                chapters.len()
+            };
+            chapters.insert(at, (anchor(kind), title));
+        }
+    }
+    if !sheet.facts.plan().secrets.is_empty() {
+        chapters.push((CHANGE_SECRET, phrases.change_secret));
+    }
+    let rows = chapters.into_iter().map(|(place, title)| {
+        let links = sheet.facts.parts.iter().map(|part| {
+            let target = part.target.name();
+            let page = chapter_page(target, place).unwrap_or(Page::Front(target));
+            Markdown::text(target).link(sheet.place(page, place))
+        });
+        vec![Markdown::text(title), Markdown::joined(links, SEPARATOR)]
+    });
+    let rows = rows.collect();
+    let head = [phrases.chapter, phrases.target].map(Markdown::text);
+    Block::Table(head.to_vec(), rows)
+}
+
+/// What runs, and where its pages are.
+fn components_table(sheet: &Sheet<'_>) -> Block {
+    let (facts, phrases) = (sheet.facts, sheet.phrases);
+    let mut components: Vec<(&Name, &'static str)> = Vec::new();
+    for component in &facts.checked.cluster.components {
+        components.push((&component.meta().name.value, component.kind()));
+    }
+    components.sort_by_cached_key(|&(name, _)| facts.stores_first(name));
+    let rows = components.into_iter().map(|(name, kind)| {
+        let own = || {
+            let workloads = facts.plan().workloads.iter();
+            workloads.filter(|workload| &workload.component == name)
+        };
+        // The component's page also has its exporters and tasks.
+        let main = own().min_by_key(|workload| workload.kind != Kind::Service);
+        let what = main.map(|workload| {
+            let summary = phrases.say(&workload.summary);
+            Markdown::text(match workload.kind {
+                Kind::Service => (phrases.service)(workload.members.len(), summary),
+                Kind::Task { .. } | Kind::Scheduled(_) => (phrases.task)(summary),
+            })
+        });
+        let of_hosts = facts.plan().host_services.iter();
+        let of_hosts = Vec::from_iter(of_hosts.filter(|service| &service.component == name));
+        let unit = of_hosts.first().map(|service| service.unit);
+        let unit = unit.map(|unit| Markdown::text((phrases.service)(of_hosts.len(), unit)));
+        let members = own().flat_map(|workload| &workload.members);
+        let mut hosts: Vec<&str> = Vec::new();
+        for member in members.chain(of_hosts.iter().map(|service| &service.member)) {
+            if !hosts.contains(&member.host.as_str()) {
+                hosts.push(member.host.as_str());
+            }
+        }
+        let parts = facts.parts.iter();
+        let parts = parts.filter(|part| part.components().any(|known| known == name));
+        let pages = parts.map(|part| {
+            let target = part.target.name();
+            Markdown::text(target).link(sheet.to(Page::Component(target, name)))
+        });
+        vec![
+            Markdown::text(name),
+            Markdown::text(kind),
+            what.or(unit).unwrap_or_default(),
+            names(phrases, &hosts),
+            configuration(sheet, name).unwrap_or_else(|| Markdown::text("")),
+            Markdown::joined(pages, SEPARATOR),
+        ]
+    });
+    let rows = rows.collect();
+    Block::Table(head(phrases.components_head), rows)
+}

@@ -1,0 +1,107 @@
+//! The chapter about backup coverage: what can be restored, with which RPO and RTO.
+//!
+//! In: facts and phrases. Out: blocks. The restore commands are procedures of its components.
+
+use crate::check::recovery::Keeper;
+use crate::component::Promise;
+use crate::literal::Name;
+use crate::markdown::{Block, Markdown};
+use crate::runbook::Facts;
+use crate::runbook::blocks::{head, heading, names, sentence};
+use crate::runbook::phrases::Phrases;
+
+/// A sentence for clusters that have data and no backups.
+pub(super) fn no_backups(facts: &Facts<'_>, phrases: &Phrases) -> Option<Block> {
+    let mut workloads = facts.plan().workloads.iter();
+    let has_data = workloads.any(|workload| !workload.volumes.is_empty());
+    (has_data && facts.recovery.rows.is_empty()).then(|| sentence(phrases.no_backups))
+}
+
+/// Backup coverage; nothing if the cluster keeps no backups.
+pub(super) fn recovery(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
+    let table = facts.recovery;
+    if table.rows.is_empty() {
+        return Vec::new();
+    }
+    let has_claim = !facts.checked.cluster.recovers.is_empty();
+    let mut blocks = vec![heading(2, phrases.comes_back)];
+    if !has_claim {
+        blocks.push(sentence(phrases.no_recovery_claim));
+    }
+    blocks.push(sentence((phrases.comes_back_says)(Promise::MEASURED)));
+    // Without a claim, its columns say nothing.
+    let columns = |mut cells: Vec<Markdown>| {
+        if !has_claim {
+            cells.remove(4);
+            cells.remove(2);
+        }
+        cells
+    };
+    let rows = table.rows.iter().map(|row| {
+        let (losing, within) = (row.claimed_losing, row.claimed_within);
+        columns(vec![
+            Markdown::text(&row.component),
+            Markdown::text(&row.backups),
+            losing.map_or_else(Markdown::default, Markdown::text),
+            Markdown::text(row.losing),
+            within.map_or_else(Markdown::default, Markdown::text),
+            Markdown::text(row.within),
+        ])
+    });
+    let rows = rows.collect();
+    blocks.push(Block::Table(columns(head(phrases.comes_back_head)), rows));
+    let keepers = table.keepers.iter();
+    let kept = keepers.flat_map(|keeper| kept(keeper, phrases));
+    blocks.push(Block::List(kept.collect()));
+    let keys = &facts.parts[0].plan.data_secrets.keys;
+    if !keys.is_empty() {
+        let keys = Markdown::joined(keys.iter().map(Markdown::code), phrases.comma);
+        blocks.push(sentence((phrases.keys_kept)(&keys.to_string())));
+    }
+    let lost = table.may_be_lost.iter();
+    let lost = lost.filter(|(component, _)| has_data(facts, component));
+    let lost: Vec<Markdown> = lost
+        .map(|(component, why)| {
+            let component = Markdown::text(component);
+            let why = Markdown::text(phrases.say(why));
+            Markdown::written((phrases.lost_one)(&component.to_string(), &why.to_string()))
+        })
+        .collect();
+    if !lost.is_empty() {
+        blocks.push(sentence(phrases.may_be_lost));
+        blocks.push(Block::List(lost));
+    }
+    let not_copied = table.not_copied.iter();
+    let not_copied: Vec<&Name> = not_copied
+        .filter(|component| has_data(facts, component))
+        .collect();
+    if !not_copied.is_empty() {
+        let not_copied = names(phrases, &not_copied).to_string();
+        blocks.push(sentence((phrases.not_copied)(&not_copied)));
+    }
+    blocks
+}
+
+/// Where copies are, what their loss costs, and where their pass is kept.
+fn kept(keeper: &Keeper, phrases: &Phrases) -> [Markdown; 2] {
+    let backups = Markdown::text(&keeper.name).to_string();
+    let copies = match keeper.hosts.as_slice() {
+        [] => (phrases.copies_outside)(&backups),
+        hosts => {
+            let hosts = names(phrases, hosts).to_string();
+            let beside = names(phrases, &keeper.beside).to_string();
+            let beside = (!keeper.beside.is_empty()).then_some(beside.as_str());
+            (phrases.copies_on)(&backups, &hosts, beside)
+        }
+    };
+    let pass = keeper.pass.as_ref();
+    let pass = pass.map(|place| Markdown::text(place).to_string());
+    let pass = (phrases.pass_kept)(&backups, pass.as_deref());
+    [copies, pass].map(Markdown::written)
+}
+
+/// Whether a component has a volume on any target.
+fn has_data(facts: &Facts<'_>, component: &Name) -> bool {
+    let mut workloads = facts.parts.iter().flat_map(|part| &part.plan.workloads);
+    workloads.any(|workload| &workload.component == component && !workload.volumes.is_empty())
+}

@@ -1,0 +1,43 @@
+//! The chapter about settings that a target does not support.
+//!
+//! In: the unsupported settings of the plans, and phrases. Out: blocks.
+
+use crate::markdown::{Block, Markdown};
+use crate::model::{Omitted, lacking};
+use crate::plan::{Plan, Unsupported};
+use crate::runbook::blocks::{heading, sentence};
+use crate::runbook::phrases::Phrases;
+
+/// A point for each missing feature of the target; empty if it supports everything.
+pub(super) fn unsupported(plan: &Plan, phrases: &Phrases) -> Vec<Block> {
+    let rows = plan.unsupported.iter();
+    let rows: Vec<Markdown> = rows
+        .map(|unsupported| {
+            let what = match &unsupported.what {
+                Omitted::Component(name) => (phrases.left_out)(name.as_str()),
+                Omitted::TargetFeature(ability) => phrases.say(&lacking(*ability)).to_owned(),
+            };
+            let what = Markdown::text(what);
+            let said = said(unsupported, phrases);
+            Markdown::written(format!("{what}{}{said}", phrases.colon))
+        })
+        .collect();
+    if rows.is_empty() {
+        return Vec::new();
+    }
+    vec![
+        heading(2, phrases.unsupported),
+        sentence(phrases.unmet_says),
+        Block::List(rows),
+    ]
+}
+
+/// The options without effect. `settings.txt` says where they are set.
+fn said(unsupported: &Unsupported, phrases: &Phrases) -> Markdown {
+    let options = unsupported.said.iter().filter_map(|said| said.option);
+    let settings: Vec<Markdown> = options.map(Markdown::code).collect();
+    if settings.is_empty() {
+        return Markdown::text(phrases.whole);
+    }
+    Markdown::joined(settings, phrases.comma)
+}

@@ -1,0 +1,295 @@
+//! The value of each symbol: in a file of one member, and in the template that all pods of a group share.
+//!
+//! In: texts with placeholders. Out: texts as Kubernetes reads them. Variables and commands are in one template for the whole
+//! group, so a value that differs between members is a reference to a variable that Kubernetes sets in each pod. A file that
+//! differs is written once for each member.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::literal::{Ip, Name};
+use crate::model::Identity;
+use crate::plan::{Index, Member, Piece, Plan, Spelling, Symbol, Text, Workload};
+use crate::targets::k3s::address::{
+    any, fixed, has_fixed, is_deployment, of_member, of_service, pod,
+};
+use crate::targets::referents::port;
+
+/// The variable with the name of the pod, which is also the member's name. This name and the next three get the reserved
+/// prefix.
+pub(super) const OWN_NAME: &str = "NAME";
+/// The variable with the number of the pod in its group.
+pub(super) const OWN_INDEX: &str = "INDEX";
+/// The variable with the name of the host that carries the pod.
+pub(super) const OWN_HOST: &str = "HOST";
+/// The variable with the address of the pod.
+pub(super) const OWN_IP: &str = "IP";
+
+/// The label with the number of a pod in its group.
+pub(super) const POD_INDEX: &str = "apps.kubernetes.io/pod-index";
+
+/// A plan, with the values that are computed once for all of it.
+pub(super) struct Filler<'a> {
+    pub(super) plan: &'a Plan,
+    pub(super) index: Index<'a>,
+    pub(super) fixed: BTreeMap<Name, Ip>,
+    /// The Job of each migration that has been rendered, by its group.
+    pub(super) migrations: BTreeMap<Name, String>,
+}
+
+/// Text that one template for all pods of a group can hold, with the variables that it refers to.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(super) struct Templated {
+    pub(super) text: String,
+    pub(super) refers: BTreeSet<Reference>,
+}
+
+/// A variable that Kubernetes sets in each pod.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Reference {
+    /// From the pod itself: the variable, and the field.
+    Field(&'static str, String),
+    /// From a secret: the key.
+    Secret(String),
+}
+
+impl Reference {
+    pub(super) fn variable(&self, cluster: Identity<'_>) -> String {
+        let reserved = cluster.reserved();
+        match self {
+            Self::Field(name, _) => format!("{reserved}{name}"),
+            Self::Secret(key) => format!("{reserved}SECRET_{key}"),
+        }
+    }
+}
+
+impl<'a> Filler<'a> {
+    pub(super) fn of(plan: &'a Plan) -> Self {
+        Self {
+            plan,
+            index: Index::of(plan),
+            fixed: fixed(plan).addresses,
+            migrations: BTreeMap::new(),
+        }
+    }
+
+    /// The value of a symbol in a file that one member reads.
+    pub(super) fn in_file(&self, workload: &Workload, member: &Member, symbol: &Symbol) -> String {
+        let cluster = self.plan.identity();
+        match symbol {
+            Symbol::OwnName => member.name.to_string(),
+            Symbol::OwnIndex => member.index.to_string(),
+            Symbol::OwnHost => member.host.to_string(),
+            // Only its own health check names it.
+            Symbol::OwnAddress if is_deployment(self.plan, workload) => "127.0.0.1".to_owned(),
+            Symbol::OwnAddress => of_member(cluster, &workload.name, member),
+            Symbol::OwnIp if member.of_host => member.address.to_string(),
+            Symbol::OwnIp => self
+                .fixed
+                .get(&member.name)
+                .expect("a workload that names its own IP asks for a stable address")
+                .to_string(),
+            Symbol::OwnBind => "0.0.0.0".to_owned(),
+            Symbol::IfPublic(..) => String::new(),
+            Symbol::OwnPort(name) => port(member, name),
+            Symbol::FirstElse(first, others) => {
+                if member.index == 1 { first } else { others }.clone()
+            }
+            Symbol::Beside(other, name) => {
+                let address = self.beside(workload, member, other, name);
+                format!("{address}:{}", self.port_of(other, name))
+            }
+            Symbol::BesideAddress(other, name) => self.beside(workload, member, other, name),
+            Symbol::BesidePort(other, name) => self.port_of(other, name),
+            Symbol::EachBeside(other, name) => {
+                let service = of_service(cluster, &any(other));
+                format!("{service}:{}", self.port_of(other, name))
+            }
+            Symbol::Outside(other, name) | Symbol::Inside(other, name) => {
+                let (of, other) = self.index.named(other);
+                let address = of_member(cluster, &of.name, other);
+                format!("{address}:{}", port(other, name))
+            }
+            Symbol::Lasting(other, name) => {
+                let (of, other) = self.index.named(other);
+                let address = if has_fixed(of) {
+                    of_service(cluster, &pod(of, other))
+                } else {
+                    of_member(cluster, &of.name, other)
+                };
+                format!("{address}:{}", port(other, name))
+            }
+            Symbol::Secret(_) | Symbol::SecretInUrl(_) => {
+                unreachable!("a checked plan has secrets in variables only")
+            }
+        }
+    }
+
+    /// Text of a variable or a command, for these members of a workload. `None` if they need different texts, and no variable
+    /// of Kubernetes has the difference.
+    pub(super) fn templated(
+        &self,
+        workload: &Workload,
+        members: &[Member],
+        text: &Text,
+    ) -> Option<Templated> {
+        let mut out = Templated::default();
+        for piece in text.pieces() {
+            match piece {
+                Piece::Literal(literal) => out.text += &literal.replace('$', "$$"),
+                Piece::Hole(symbol) => self.template(workload, members, symbol, &mut out)?,
+            }
+        }
+        Some(out)
+    }
+
+    fn template(
+        &self,
+        workload: &Workload,
+        members: &[Member],
+        symbol: &Symbol,
+        out: &mut Templated,
+    ) -> Option<()> {
+        let cluster = self.plan.identity();
+        let refer = |out: &mut Templated, reference: Reference| {
+            out.text += &format!("$({})", reference.variable(cluster));
+            out.refers.insert(reference);
+        };
+        let field = |variable, field: &str| Reference::Field(variable, field.to_owned());
+        let index = || field(OWN_INDEX, &format!("metadata.labels['{POD_INDEX}']"));
+        let of_hosts = workload.is_of_hosts();
+        let several = members.len() > 1;
+        // Pods of a StatefulSet have the names of their members; pods of per-host agents do not.
+        let numbered = several && !of_hosts;
+        let called_after_hosts = || {
+            let mut members = members.iter();
+            members
+                .all(|member| member.name.as_str() == format!("{}-{}", workload.name, member.host))
+        };
+        match symbol {
+            Symbol::Secret(secret) => {
+                refer(out, Reference::Secret(secret.env_name().to_string()));
+            }
+            Symbol::SecretInUrl(secret) => {
+                let variable = Spelling::InUrl.variable(secret);
+                refer(out, Reference::Secret(variable.to_string()));
+            }
+            Symbol::OwnHost => refer(out, field(OWN_HOST, "spec.nodeName")),
+            Symbol::OwnIp => refer(out, field(OWN_IP, "status.podIP")),
+            Symbol::OwnAddress if several && of_hosts => refer(out, field(OWN_IP, "status.podIP")),
+            Symbol::OwnName if several && of_hosts && called_after_hosts() => {
+                out.text += &format!("{}-", workload.name);
+                refer(out, field(OWN_HOST, "spec.nodeName"));
+            }
+            Symbol::OwnName if numbered => refer(out, field(OWN_NAME, "metadata.name")),
+            Symbol::OwnIndex if numbered => refer(out, index()),
+            Symbol::OwnAddress if numbered => {
+                refer(out, field(OWN_NAME, "metadata.name"));
+                let service = of_service(cluster, workload.name.as_str());
+                out.text += &format!(".{service}");
+            }
+            Symbol::Beside(other, _) | Symbol::BesideAddress(other, _)
+                if numbered && self.is_of_same_component(workload, other) =>
+            {
+                // One text fits all members only if the n-th member is on the same host as the n-th of the other group.
+                let beside = |member: &Member| self.index.beside(other, &member.host);
+                let in_step = members.iter().all(|member| {
+                    let beside = beside(member).filter(|beside| !beside.of_host);
+                    beside.is_some_and(|beside| beside.index == member.index)
+                });
+                if !in_step {
+                    return None;
+                }
+                out.text += &format!("{other}-");
+                refer(out, index());
+                out.text += &format!(".{}", of_service(cluster, other.as_str()));
+                if let Symbol::Beside(_, name) = symbol {
+                    out.text += &format!(":{}", self.port_of(other, name));
+                }
+            }
+            Symbol::OwnName
+            | Symbol::OwnIndex
+            | Symbol::OwnAddress
+            | Symbol::OwnBind
+            | Symbol::IfPublic(..)
+            | Symbol::OwnPort(_)
+            | Symbol::FirstElse(..)
+            | Symbol::Beside(..)
+            | Symbol::BesideAddress(..)
+            | Symbol::BesidePort(..)
+            | Symbol::EachBeside(..)
+            | Symbol::Outside(..)
+            | Symbol::Inside(..)
+            | Symbol::Lasting(..) => {
+                let of = |member| self.in_file(workload, member, symbol);
+                let texts: BTreeSet<String> = members.iter().map(of).collect();
+                let mut texts = texts.into_iter();
+                let (Some(text), None) = (texts.next(), texts.next()) else {
+                    return None;
+                };
+                out.text += &text.replace('$', "$$");
+            }
+        }
+        Some(())
+    }
+
+    /// A word of a health check command that runs inside a pod. Only variables with a value in the template are set there.
+    /// `None` if the word needs a value that differs between members.
+    pub(super) fn probed(
+        &self,
+        workload: &Workload,
+        members: &[Member],
+        text: &Text,
+    ) -> Option<String> {
+        let mut out = String::new();
+        for piece in text.pieces() {
+            match piece {
+                Piece::Literal(literal) => out += &literal.replace('$', "$$"),
+                // Programs listen on all addresses of the pod.
+                Piece::Hole(Symbol::OwnAddress | Symbol::OwnIp) => out += "127.0.0.1",
+                Piece::Hole(symbol) => {
+                    let mut templated = Templated::default();
+                    self.template(workload, members, symbol, &mut templated)?;
+                    if !templated.refers.is_empty() {
+                        return None;
+                    }
+                    out += &templated.text;
+                }
+            }
+        }
+        Some(out)
+    }
+
+    /// The address of another workload's member on the same host. If both belong to one component, it is exactly that member.
+    /// Otherwise any member of the other component will do.
+    fn beside(&self, workload: &Workload, member: &Member, other: &Name, port: &str) -> String {
+        let cluster = self.plan.identity();
+        if !self.is_of_same_component(workload, other) {
+            return of_service(cluster, &any(other));
+        }
+        of_member(cluster, other, self.index.here(other, port, &member.host))
+    }
+
+    pub(super) fn is_of_same_component(&self, workload: &Workload, other: &Name) -> bool {
+        let other = self.plan.workload(other);
+        other.is_some_and(|other| other.component == workload.component)
+    }
+
+    fn port_of(&self, workload: &Name, name: &str) -> String {
+        let workload = self.plan.workload(workload);
+        let first = workload.and_then(|workload| workload.members.first());
+        let first = first.expect("a checked plan refers to workloads that exist");
+        port(first, name)
+    }
+}
+
+/// The symbols in a workload's variables and commands.
+pub(super) fn of_template(workload: &Workload) -> BTreeSet<&Symbol> {
+    let texts = workload.arguments().chain(workload.env.values());
+    texts.flat_map(Text::holes).collect()
+}
+
+/// The symbols in a workload's files.
+pub(super) fn of_files(workload: &Workload) -> BTreeSet<Symbol> {
+    let files = workload.all_config().flat_map(|dir| &dir.files);
+    files.flat_map(|file| file.body.holes()).collect()
+}

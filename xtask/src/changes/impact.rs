@@ -1,0 +1,78 @@
+//! The parts of the report about a change: what it costs where the files run, and the order of the hosts.
+//! Each part is data with a method that formats it for a terminal.
+
+use std::collections::BTreeMap;
+
+use lurus_spec::file_tree::TreePath;
+
+use super::effect::{Line, Severity};
+use super::resized::Earlier;
+use super::{Compose, by_place, lines_at};
+use crate::repo::sync::FileDiff;
+use crate::system::terminal::{ERROR, GOOD, HEADING, WARNING};
+
+mod firewall;
+mod order;
+mod overview;
+
+pub(crate) use self::order::{Disturbance, Stale, forced_restarts, order};
+pub(super) use self::order::{disturbance, orders};
+pub(super) use self::overview::Overview;
+pub(crate) use self::overview::fits;
+
+/// The cost of a change in one place, the most dangerous steps first; or the reason why it is unknown.
+pub(super) struct Price {
+    /// The folder from which the services are started.
+    pub(super) place: String,
+    pub(super) lines: Result<Vec<Line>, String>,
+}
+
+/// The cost of a change, for each place where a cluster runs.
+pub(super) fn prices(
+    compose: &BTreeMap<TreePath, Compose>,
+    diffs: &[FileDiff],
+    earlier: &Earlier<'_>,
+) -> Vec<Price> {
+    let places = by_place(compose, diffs).into_iter();
+    let prices = places.map(|(place, diffs)| Price {
+        lines: lines_at(&place, compose, &diffs, earlier).map_err(Clone::clone),
+        place,
+    });
+    prices.collect()
+}
+
+impl Price {
+    /// Whether running services are not affected.
+    pub(super) fn is_nothing(&self) -> bool {
+        let lines = self.lines.as_ref();
+        lines.is_ok_and(|lines| lines.iter().all(|line| line.severity == Severity::Nothing))
+    }
+
+    pub(super) fn text(&self) -> String {
+        let place = match self.place.as_str() {
+            "" => "every cluster",
+            place => place,
+        };
+        let mut out = format!("{HEADING}{place}{HEADING:#}\n");
+        if let Err(error) = &self.lines {
+            out += &format!(
+                "{WARNING}{:>11}{WARNING:#}  the compose files cannot be compared: {error}\n",
+                "unknown"
+            );
+        }
+        for line in self.lines.iter().flatten() {
+            out += &row(line.severity, &line.text);
+        }
+        out
+    }
+}
+
+/// A step as a terminal shows it.
+fn row(severity: Severity, text: &str) -> String {
+    let style = match severity {
+        Severity::Danger | Severity::Removed => ERROR,
+        Severity::Procedure | Severity::Recreate | Severity::Restart => WARNING,
+        Severity::Reload | Severity::Apply | Severity::New | Severity::Nothing => GOOD,
+    };
+    format!("{style}{:>11}{style:#}  {text}\n", severity.to_string())
+}

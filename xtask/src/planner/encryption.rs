@@ -1,0 +1,204 @@
+//! The way from the encryption that runs to the one that is described.
+//!
+//! In: the states of the running members. Out: passes, in each of which every store takes at most one step. A pass is an ordinary
+//! change, to the files that the description would have with its states. This module must not depend on any product.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use lurus_spec::literal::Name;
+use lurus_spec::model::{Encryption, Setting};
+use lurus_spec::plan::{Kind, Order, Plan, Workload};
+use lurus_spec::prelude::Cluster;
+use lurus_spec::targets::Target;
+use lurus_spec::targets::encryption::{States, ordered};
+use lurus_spec::targets::hosts::quoted;
+
+use super::placement::Placement;
+use super::restart::RollingRestart;
+use crate::backend::runtime;
+use crate::safety::{CheckedPlan, Exception, State, Waivers, check};
+use crate::step::{Action, Reason, Restart, Stage, Step};
+use crate::system::outcome::Failure;
+use crate::system::target::On;
+
+/// The state that each running store leaves, and the one that it reaches; or where members are, in a pass of a move.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Pass(BTreeMap<Name, (Encryption, Encryption)>, Option<Placement>);
+
+/// The passes that take running stores to their states in the plan; none if they are there. A step that was interrupted is finished
+/// first: the one to the state in `begun`, or else the one towards the goal.
+pub(crate) fn passes(
+    plan: &Plan,
+    running: &States,
+    begun: &BTreeMap<Name, Encryption>,
+) -> Vec<Pass> {
+    let first = running.iter().filter_map(|(store, states)| {
+        let (low, high) = (*states.first()?, *states.last()?);
+        let goal = begun.get(store).copied();
+        let goal = goal.unwrap_or(plan.encryption(store).clamp(low, high));
+        let from = if goal > low { low } else { high };
+        Some((store.clone(), (from, from.towards(goal))))
+    });
+    let mut all = vec![Pass(first.collect(), None)];
+    // Clients go first on the way down and last on the way up, so no pass has both.
+    for is_rising in [true, false] {
+        while let Some(Pass(last, _)) = all.last() {
+            let next = last.iter().map(|(store, (_, at))| {
+                let next = at.towards(plan.encryption(store));
+                let next = if (next > *at) == is_rising { next } else { *at };
+                (store.clone(), (*at, next))
+            });
+            match Pass(next.collect(), None) {
+                pass if pass.moves() => all.push(pass),
+                _ => break,
+            }
+        }
+    }
+    all.retain(Pass::moves);
+    all
+}
+
+impl Pass {
+    pub(crate) fn placing(placement: Placement) -> Self {
+        Self(BTreeMap::new(), Some(placement))
+    }
+
+    pub(crate) fn places_members(&self) -> bool {
+        self.1.is_some()
+    }
+
+    /// The pass that leaves every store in the state from which this one begins.
+    pub(crate) fn before(&self) -> Self {
+        let stores = self.0.iter();
+        let stores = stores.map(|(store, (from, _))| (store.clone(), (*from, *from)));
+        Self(stores.collect(), None)
+    }
+
+    fn steps(&self) -> impl Iterator<Item = (&Name, Encryption, Encryption)> {
+        let all = self.0.iter().map(|(store, (from, to))| (store, *from, *to));
+        all.filter(|(_, from, to)| from != to)
+    }
+
+    pub(crate) fn moves(&self) -> bool {
+        self.steps().next().is_some()
+    }
+
+    /// Whether it goes down, so that clients have to change before their servers.
+    pub(crate) fn is_falling(&self) -> bool {
+        self.steps().any(|(_, from, to)| to < from)
+    }
+
+    /// Whether clients change between plain and TLS.
+    pub(crate) fn turns_clients(&self) -> bool {
+        self.steps()
+            .any(|(_, from, to)| from.is_used() != to.is_used())
+    }
+
+    /// `etcd, pg: off → offered`
+    pub(crate) fn text(&self) -> String {
+        if let Some(placement) = &self.1 {
+            return placement.text();
+        }
+        if !self.moves() {
+            return "everything but the encryption".to_owned();
+        }
+        let mut stores: BTreeMap<(Encryption, Encryption), Vec<&str>> = BTreeMap::new();
+        for (store, from, to) in self.steps() {
+            stores.entry((from, to)).or_default().push(store.as_str());
+        }
+        let each = stores.into_iter();
+        let each = each.map(|((from, to), stores)| format!("{}: {from} → {to}", stores.join(", ")));
+        each.collect::<Vec<_>>().join("; ")
+    }
+
+    /// Makes a description that of this pass.
+    pub(crate) fn hold(&self, described: &mut Cluster) {
+        if let Some(placement) = &self.1 {
+            placement.apply(described);
+        }
+        let origin = described.name.origin.clone();
+        let held = self.0.iter();
+        let held = held.map(|(store, (_, to))| (store.clone(), Setting::new(*to, origin.clone())));
+        described.encryption_of.extend(held);
+        described.is_variant = true;
+    }
+
+    /// The restarts that this pass is expected to make, once the one `before` it has left all members healthy. It is only shown: the
+    /// pass is planned from what runs when its turn comes.
+    pub(crate) fn forecast(
+        &self,
+        on: On,
+        before: &Plan,
+        plan: &Plan,
+    ) -> Result<CheckedPlan, Failure> {
+        let restarts = |new: &&Workload| {
+            let differs = |old: &Workload| {
+                old.env != new.env
+                    || old.command != new.command
+                    || old.tls.is_some() != new.tls.is_some()
+            };
+            let is_store = self.steps().any(|(store, ..)| *store == new.component);
+            new.kind == Kind::Service
+                && (is_store || before.workload(&new.name).is_some_and(differs))
+        };
+        let (runtime, leaders) = (&*runtime::of(on, plan), &BTreeSet::new());
+        let mut stages = Vec::new();
+        for workload in plan.workloads.iter().filter(restarts) {
+            let members = workload.members.iter().map(|member| Restart {
+                workload,
+                member,
+                reason: Reason::Changed,
+                is_running: true,
+            });
+            let rolling = RollingRestart {
+                runtime,
+                component: &workload.component,
+                leaders,
+                waivers: Waivers::default(),
+            };
+            stages.extend(rolling.stages(&Vec::from_iter(members)));
+        }
+        let state = State::running(plan, |_, _| true, leaders);
+        check(plan, on, state, stages, Exception::Forecast.into())
+    }
+
+    /// The stage that fails if somebody still uses what this pass closes. It changes nothing.
+    pub(crate) fn questions(&self, target: &dyn Target, plan: &Plan) -> Stage {
+        let closing = self.steps().filter(|(_, _, to)| !to.allows_plain());
+        let steps = closing.filter_map(|(store, ..)| {
+            let asked = plan.encrypted.get(store)?.plain_clients.iter();
+            let asked: Vec<String> = asked.flat_map(|one| ordered(target, plan, one)).collect();
+            let words = ["encrypted", store.as_str()].into_iter();
+            let words: Vec<&str> = words.chain(asked.iter().map(String::as_str)).collect();
+            (!asked.is_empty())
+                .then(|| Step::new(Action::NoPlaintext(store.to_string()), vec![quoted(&words)]))
+        });
+        Stage::of(steps.collect())
+    }
+
+    /// The stage that changes what members cannot change one at a time.
+    pub(crate) fn orders(&self, target: &dyn Target, plan: &Plan) -> Stage {
+        let line = |order| ordered_line(target, plan, order);
+        let steps = self.steps().filter_map(|(store, from, to)| {
+            let own = plan.encrypted.get(store)?;
+            let orders = if to > from { &own.rising } else { &own.falling };
+            (!orders.is_empty()).then(|| {
+                Step::new(
+                    Action::PrepareEncryption(store.to_string(), to.to_string()),
+                    orders.iter().map(line).collect(),
+                )
+            })
+        });
+        Stage::of(steps.collect())
+    }
+}
+
+/// The line that carries out an order.
+pub(crate) fn ordered_line(target: &dyn Target, plan: &Plan, order: &Order) -> String {
+    let words = ordered(target, plan, order);
+    let words = words.iter().map(String::as_str);
+    quoted(&["ordered"].into_iter().chain(words).collect::<Vec<_>>())
+}
+
+#[cfg(test)]
+mod tests;

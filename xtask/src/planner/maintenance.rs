@@ -1,0 +1,198 @@
+//! Takes a host out of service, reboots it, and puts it back.
+//!
+//! In: a cluster, and what its hosts [answer](state). Out: stages. Every stage may be repeated, and the hosts remember how far a command
+//! has come, so running it again resumes it.
+
+pub(crate) mod state;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeSet;
+
+use lurus_spec::plan::{Kind, Member, Plan, Workload};
+
+use self::state::HostState;
+use crate::backend::host::HostSteps;
+use crate::backend::runtime::Runtime;
+use crate::planner::fail_back::fail_back;
+use crate::planner::restart::failed_switchover;
+use crate::safety::{Risk, Waivers, all_healthy};
+use crate::step::{Action, Purpose, Stage, Step, Subject, Watch};
+use crate::system::target::On;
+
+/// What is known of a cluster before one of its hosts is taken out.
+pub(crate) struct Maintenance<'a> {
+    pub(crate) runtime: &'a dyn Runtime,
+    pub(crate) on: On,
+    /// The primaries and leaders.
+    pub(crate) leaders: BTreeSet<String>,
+    pub(crate) waivers: Waivers,
+    /// Whether a host installs its updates before it reboots.
+    pub(crate) updates: bool,
+}
+
+impl Maintenance<'_> {
+    /// Reboots these hosts one at a time: first one that is out already, and last the one that leads the most, so that a primary moves
+    /// only once.
+    pub(crate) fn reboots(&self, hosts: &[&HostState]) -> Vec<Stage> {
+        let mut due = hosts.to_vec();
+        due.retain(|host| host.out.is_some() || !host.has_rebooted());
+        due.sort_by_key(|host| (host.out.is_none(), self.led_by(host).len()));
+        let remember = due.iter().filter(|host| !host.has_rebooted());
+        let remember = remember.map(|host| self.backend(host).mark_for_reboot());
+        // They come before any host is taken out, so that a broken package source costs no downtime.
+        let downloads = due.iter().filter(|_| self.updates);
+        let downloads = downloads.map(|host| self.backend(host).download_updates());
+        let mut stages = vec![
+            Stage::of(downloads.collect()),
+            Stage::of(remember.collect()),
+        ];
+        for (at, host) in due.iter().enumerate() {
+            if host.out == Some(Purpose::Maintenance) {
+                stages.extend(self.reboot(host));
+                continue;
+            }
+            if at > 0 {
+                stages.push(self.settle());
+            }
+            if !host.has_rebooted() {
+                stages.extend(self.take_out(host, Purpose::Reboot));
+                stages.extend(self.reboot(host));
+            }
+            stages.push(self.backend(host).put_back(Purpose::Reboot).alone());
+            stages.push(all_healthy());
+            stages.push(fail_back(self.runtime, &self.members(host)));
+        }
+        let forget = hosts.iter().map(|host| self.backend(host).unmark());
+        stages.push(Stage::of(forget.collect()));
+        stages.retain(|stage| !stage.is_empty());
+        stages
+    }
+
+    /// Takes a host out until somebody ends its maintenance.
+    pub(crate) fn begin(&self, host: &HostState) -> Vec<Stage> {
+        let mut stages = self.take_out(host, Purpose::Maintenance);
+        stages.retain(|stage| !stage.is_empty());
+        stages
+    }
+
+    /// Puts a host back, and abandons its reboot. The checks can pass only if all other hosts are in service.
+    pub(crate) fn end(&self, host: &HostState, is_last: bool) -> Vec<Stage> {
+        let mut stages = vec![self.backend(host).put_back(Purpose::Maintenance).alone()];
+        if is_last {
+            stages.extend([all_healthy(), fail_back(self.runtime, &self.members(host))]);
+        }
+        stages.retain(|stage| !stage.is_empty());
+        stages
+    }
+
+    fn backend<'s>(&'s self, host: &'s HostState) -> HostSteps<'s> {
+        HostSteps {
+            runtime: self.runtime,
+            on: self.on,
+            name: &host.name,
+            members: self.members(host),
+        }
+    }
+
+    fn take_out(&self, host: &HostState, purpose: Purpose) -> Vec<Stage> {
+        let backend = self.backend(host);
+        let fact = format!("tasks that run on {} are cut off", host.name);
+        let waiver = self.waivers.note(Risk::RunningTask, &fact);
+        let mut first = backend.take_out(purpose, waiver.is_none()).alone();
+        first.notes = host.warnings.iter().cloned().chain(waiver).collect();
+        let mut last = backend.stop().alone();
+        last.notes = self.virtual_ip_notes(host);
+        [vec![first], self.switchovers(host), vec![last]].concat()
+    }
+
+    fn reboot(&self, host: &HostState) -> Vec<Stage> {
+        let backend = self.backend(host);
+        let update = self.updates.then(|| backend.install_updates());
+        Vec::from_iter(
+            update
+                .into_iter()
+                .chain([backend.reboot()])
+                .map(Step::alone),
+        )
+    }
+
+    /// A connection cannot follow its address to another host, so draining does not save it.
+    fn virtual_ip_notes(&self, host: &HostState) -> Vec<String> {
+        let members = self.members(host);
+        let addresses = self.plan().floating.iter();
+        let addresses = addresses
+            .filter(|address| members.iter().any(|(group, _)| group.name == address.group));
+        let note = |ip| {
+            format!(
+                "if {} has the virtual IP {ip}, its open connections are cut",
+                host.name
+            )
+        };
+        addresses.map(|address| note(address.ip)).collect()
+    }
+
+    /// A stage for each component that may have a leader on this host. Leaders may have moved by then, so each member is asked again.
+    fn switchovers(&self, host: &HostState) -> Vec<Stage> {
+        let (target, plan) = (self.runtime.target(), self.plan());
+        let (members, led) = (self.members(host), self.led_by(host));
+        let stages = plan.order.iter().map(|turn| {
+            let component = &turn.component;
+            let own = members
+                .iter()
+                .filter(|(group, _)| &group.component == component);
+            // On a host that is out already, the others may not run.
+            let own = own
+                .filter(|(_, one)| host.out.is_none() || self.leaders.contains(one.name.as_str()));
+            let members = own.clone().filter(|(group, _)| group.switchover.is_some());
+            let members = members
+                .map(|(group, one)| Subject::of(group, one))
+                .collect();
+            let action = Action::MovePrimaries(host.name.clone(), component.to_string(), members);
+            let lines =
+                own.filter_map(|(group, one)| target.asks(plan, one, group.switchover.as_ref()?));
+            let waiver = failed_switchover(self.waivers, component);
+            let lines = lines.map(|line| match waiver {
+                Some(_) => format!("{line} || true"),
+                None => line,
+            });
+            Stage {
+                watch: Watch::of(target, plan, component, led.contains(component.as_str())),
+                notes: Vec::from_iter(waiver.clone()),
+                ..Stage::alone(action, lines.collect())
+            }
+        });
+        stages.collect()
+    }
+
+    fn settle(&self) -> Stage {
+        let settles = self
+            .plan()
+            .workloads
+            .iter()
+            .map(|group| group.settles.as_secs());
+        let seconds = settles.max().filter(|seconds| *seconds > 0);
+        let lines = seconds.map(|seconds| format!("sleep {seconds}"));
+        Step::new(Action::CatchUp, Vec::from_iter(lines)).alone()
+    }
+
+    fn plan(&self) -> &Plan {
+        self.runtime.plan()
+    }
+
+    /// The members that run on a host until they are stopped.
+    fn members(&self, host: &HostState) -> Vec<(&Workload, &Member)> {
+        let members = self.plan().members();
+        let own = members
+            .filter(|(group, one)| group.kind == Kind::Service && one.host.as_str() == host.name);
+        own.filter(|(_, one)| self.on == On::K3s || host.containers.contains(one.name.as_str()))
+            .collect()
+    }
+
+    /// The components that a member on this host leads.
+    fn led_by(&self, host: &HostState) -> BTreeSet<&str> {
+        let members = self.members(host).into_iter();
+        let leaders = members.filter(|(_, one)| self.leaders.contains(one.name.as_str()));
+        leaders.map(|(group, _)| group.component.as_str()).collect()
+    }
+}

@@ -1,0 +1,386 @@
+//! What has to change on the hosts of a cluster.
+//!
+//! In: what was observed, and today's files. Out: a [`Change`], or why a person has to do it. No host is asked.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use lurus_spec::literal::Name;
+use lurus_spec::plan::{Cost, Kind, Member, Steps};
+use lurus_spec::settings::Record;
+use lurus_spec::targets::Target as _;
+use lurus_spec::targets::hosts::Hosts;
+
+use super::Planner;
+use super::compare::{Differences, place};
+use super::empty_members;
+use super::member_lists::ListChange;
+use super::membership_steps::Turnover;
+use crate::changes::phases::{SetUp, Turn, Update, Work};
+use crate::changes::relocated::relocations;
+use crate::changes::{Stale, forced_restarts, order};
+use crate::observe::departures::Departures;
+use crate::observe::former_hosts;
+use crate::observe::hosts::Observed;
+use crate::planner::rollout::{FactsByHost, certificates};
+use crate::safety::admission;
+use crate::safety::members::must_keep_serving;
+use crate::system::outcome::Failure;
+
+#[derive(Default)]
+pub(crate) struct Change<'p> {
+    pub(crate) work: Work<'p>,
+    pub(crate) departures: Departures<'p>,
+    pub(crate) lists: Vec<ListChange<'p>>,
+    /// The notes on what the operator has waived.
+    pub(crate) waived: Vec<String>,
+    /// The hosts that get files.
+    pub(crate) concerned: BTreeSet<String>,
+    /// The running members that restart.
+    pub(crate) restarted: BTreeSet<String>,
+    /// Those that are recreated although their containers are as described.
+    pub(crate) forced: BTreeSet<String>,
+    /// Those that an interrupted rollout has started.
+    pub(crate) resumed: BTreeSet<String>,
+    /// Those that have lost their data, in a group that runs.
+    pub(crate) blank: BTreeSet<String>,
+    /// By component, the lines that load renewed certificates.
+    pub(crate) reloads: BTreeMap<&'p Name, Vec<String>>,
+    /// By member, the commands for its changed settings.
+    pub(crate) settings: BTreeMap<String, BTreeSet<Steps>>,
+    /// The description that the hosts were deployed with.
+    pub(crate) before: Record,
+    /// Those that unfinished rollouts have installed. Their members may run, and proxies may have loaded their files.
+    pub(crate) attempts: Vec<Record>,
+}
+
+impl Change<'_> {
+    /// The hosts whose systems are set up.
+    pub(crate) fn set_ups(&self) -> BTreeSet<&str> {
+        let early = self.work.set_ups.iter().flat_map(|set_up| &set_up.hosts);
+        early.chain(&self.work.closed).map(String::as_str).collect()
+    }
+
+    /// All descriptions that the hosts may run with.
+    pub(crate) fn earlier(&self) -> impl Iterator<Item = &Record> + Clone {
+        self.attempts.iter().chain([&self.before])
+    }
+
+    fn joins(&self, member: &Member) -> bool {
+        self.lists.iter().any(|list| list.joining.contains(&member))
+    }
+}
+
+impl Planner<'_> {
+    pub(crate) fn change(
+        &self,
+        observed: &Observed,
+        differences: &Differences,
+    ) -> Result<Change<'_>, Failure> {
+        let (hosts, place) = (&observed.by_name(), place(self.compiled));
+        let Differences {
+            comparison,
+            compose,
+            manual,
+            ..
+        } = differences;
+        let manual = manual.iter().filter(|_| !self.needs_no_person);
+        let mut change = Change {
+            waived: admission::manual_steps(self.waivers, manual)?,
+            departures: Departures::of(self.plan, &self.compiled.record, observed),
+            lists: ListChange::all(self.plan, observed),
+            settings: differences.settings.clone(),
+            before: differences.before.clone(),
+            attempts: observed.attempted_settings(),
+            forced: forced_restarts(self.compiled, self.plan, compose, comparison)
+                .into_iter()
+                .map(str::to_owned)
+                .collect(),
+            ..Change::default()
+        };
+        let outages = must_keep_serving(self.plan, observed, &change.departures, self.waivers)?;
+        change.waived.extend(outages);
+        self.force(hosts, &mut change);
+        change.forced.extend(self.unmigrated(hosts, differences));
+        let turnover = Turnover {
+            plan: self.plan,
+            observed,
+            departures: &change.departures,
+        };
+        change.forced.extend(turnover.tasks());
+        let (stale, done) = self.stale(observed, differences, &mut change);
+        let is_absent = |host: &str, member: &str| !hosts[host].has_container(member);
+        change.work = order(
+            self.compiled,
+            self.plan,
+            compose,
+            comparison,
+            &stale,
+            is_absent,
+        );
+        admission::must_keep_addresses(self.plan, &change.work.readdressed)?;
+        skip_finished_exchanges(&mut change, &done);
+        let turns = change.work.turns.iter_mut();
+        for turn in turns.filter(|turn| turn.update == Update::Restart) {
+            for (host, members) in &mut turn.hosts {
+                change
+                    .resumed
+                    .extend(members.extract_if(.., |member| done.contains(member)));
+                let facts = hosts.get(host.as_str());
+                change.restarted.extend(
+                    members
+                        .iter()
+                        .filter(|name| facts.is_some_and(|facts| facts.runs(name)))
+                        .cloned(),
+                );
+            }
+            turn.hosts.retain(|(_, members)| !members.is_empty());
+        }
+        let changed = comparison
+            .diffs
+            .iter()
+            .filter_map(|diff| Some(diff.path.as_str().strip_prefix(&place)?.split_once('/')?.0));
+        let unsettled = hosts.iter().filter(|(_, facts)| {
+            facts.was_interrupted() || facts.has_missed_rotation || !facts.drift.is_empty()
+        });
+        let concerned = changed
+            .chain(unsettled.map(|(host, _)| *host))
+            .chain(self.with_outdated_placement(observed));
+        change
+            .concerned
+            .extend(concerned.map(str::to_owned).chain(stale.keys().cloned()));
+        change
+            .concerned
+            .retain(|host| hosts.contains_key(host.as_str()));
+        change
+            .resumed
+            .extend(self.started_before(hosts, &stale, &mut change.work.turns));
+        repair_systems(hosts, &mut change);
+        Ok(change)
+    }
+
+    /// The instances that another tool has started without their migration. It runs before they restart.
+    fn unmigrated(&self, hosts: &FactsByHost<'_>, differences: &Differences) -> Vec<String> {
+        let services = self.plan.migrations().filter(|(service, _)| {
+            let mut unfinished = differences.unfinished.iter();
+            !self.skips_migrations
+                && unfinished.any(|(host, (today, _))| {
+                    let facts = hosts.get(host.as_str());
+                    facts.is_some_and(|facts| facts.lacks_migration(service, today))
+                })
+        });
+        let members = services.flat_map(|(service, _)| &service.members);
+        members.map(|member| member.name.to_string()).collect()
+    }
+
+    /// Finds the members that have to restart or reload for another reason than their files.
+    fn force<'p>(&'p self, hosts: &FactsByHost<'_>, change: &mut Change<'p>) {
+        let blank = self
+            .plan
+            .members()
+            .filter(|(group, one)| empty_members::is_blank(hosts, group, one));
+        let healing: BTreeSet<&Name>;
+        (healing, change.blank) = blank
+            .map(|(group, one)| (&group.component, one.name.to_string()))
+            .unzip();
+        for (workload, member) in self.plan.members() {
+            let (host, name) = (member.host.as_str(), member.name.as_str());
+            let Some(facts) = hosts.get(host) else {
+                continue;
+            };
+            let mut settings = change.settings.get(name).into_iter().flatten();
+            // The tasks of a component give a blank member its place again.
+            let heals =
+                healing.contains(&workload.component) && matches!(workload.kind, Kind::Task { .. });
+            let has_old_ca = facts.has_missed_rotation
+                && workload.tls.is_some()
+                && self.secrets.of(host).has_other_authority(facts);
+            let mut is_forced = heals
+                || has_old_ca
+                || facts.elsewhere.contains(name)
+                || settings.any(|steps| steps.renews);
+            let renewals = certificates::renewals(self.secrets.of(host), facts, workload, member);
+            for cost in renewals
+                .into_iter()
+                .filter(|_| facts.runs(name) && !has_old_ca)
+            {
+                change.concerned.insert(host.to_owned());
+                if let Cost::Reload(how) = &cost {
+                    change
+                        .reloads
+                        .entry(&workload.component)
+                        .or_default()
+                        .extend(Hosts.reload(self.plan, member, how));
+                } else {
+                    is_forced |= cost != Cost::Nothing;
+                }
+            }
+            change.forced.extend(is_forced.then(|| name.to_owned()));
+        }
+    }
+
+    /// The members that do not run as today's files say, and those that an interrupted rollout has brought to them.
+    fn stale(
+        &self,
+        observed: &Observed,
+        differences: &Differences,
+        change: &mut Change<'_>,
+    ) -> (Stale, BTreeSet<String>) {
+        let (hosts, described) = (&observed.hosts, &differences.unfinished);
+        let new_secrets = self.secrets.renewed(self.plan, hosts);
+        let (mut stale, mut done) = (Stale::new(), BTreeSet::new());
+        for (workload, member) in self.plan.members() {
+            let (host, name) = (member.host.as_str(), member.name.as_str());
+            let Some(facts) = hosts.get(host) else {
+                continue;
+            };
+            // The rollout that was interrupted may have been to other files.
+            let (is_other, was_other) =
+                described
+                    .get(host)
+                    .map_or((false, false), |(file, was_other)| {
+                        (
+                            file.services.get(name) != facts.described.services.get(name),
+                            *was_other,
+                        )
+                    });
+            // Compose would leave a container from before that rollout alone, although its program has reloaded files since.
+            if is_other && workload.connections.is_none() && !workload.config.is_empty() {
+                change.forced.insert(name.to_owned());
+            }
+            let has_new_secret = new_secrets.contains_key(name);
+            change
+                .concerned
+                .extend(has_new_secret.then(|| host.to_owned()));
+            let is_renewed = facts.renewed.contains(name) && !was_other;
+            // The container of a task with dependencies does not show which of the two definitions it was made from.
+            let may_be_old = facts.described.services.get(name).is_some_and(|service| {
+                !service.needs().is_empty() && facts.before.services.get(name) != Some(service)
+            });
+            let waits = has_new_secret
+                || change.joins(member)
+                || (change.forced.contains(name) || may_be_old) && !is_renewed;
+            if !matches!(workload.kind, Kind::Scheduled(_))
+                && (waits || is_other || !facts.is_as_described(name))
+            {
+                stale
+                    .entry(host.to_owned())
+                    .or_default()
+                    .insert(name.to_owned());
+            } else if facts.is_unfinished {
+                done.insert(name.to_owned());
+            }
+        }
+        (stale, done)
+    }
+
+    /// The hosts whose settings place members otherwise than today's. They need the new ones even if none of their files change, or a
+    /// later rollout would find a move in them.
+    fn with_outdated_placement<'o>(
+        &self,
+        observed: &'o Observed,
+    ) -> impl Iterator<Item = &'o str> + use<'o> {
+        let (plan, now) = (self.plan, &self.compiled.record);
+        let mut outdated = observed.settings();
+        outdated.retain(|settings| {
+            let before = Record::parse(settings);
+            let mut stores = plan
+                .workloads
+                .iter()
+                .filter(|group| !group.volumes.is_empty());
+            stores.any(|group| before.members_of(group) > now.members_of(group))
+                || !relocations(plan, &before, now).is_empty()
+                || !former_hosts::find(plan, now, &observed.hosts, [*settings]).is_empty()
+        });
+        let hosts = observed
+            .hosts
+            .iter()
+            .filter(move |(_, facts)| facts.settings.iter().any(|text| outdated.contains(text)));
+        hosts.map(|(host, _)| host.as_str())
+    }
+
+    /// The members that an interrupted rollout has started although their files do not say so: at a first start, or by force. Their
+    /// components get a turn, so that they are checked.
+    fn started_before<'p>(
+        &'p self,
+        hosts: &FactsByHost<'_>,
+        stale: &Stale,
+        turns: &mut Vec<Turn<'p>>,
+    ) -> BTreeSet<String> {
+        let left = self.plan.members().filter(|(workload, member)| {
+            let (host, name) = (member.host.as_str(), member.name.as_str());
+            let was_started = hosts
+                .get(host)
+                .is_some_and(|facts| facts.marks.contains("first") || facts.renewed.contains(name));
+            let starts = stale.get(host).is_some_and(|stale| stale.contains(name));
+            was_started && !starts && !matches!(workload.kind, Kind::Scheduled(_))
+        });
+        let (components, members): (BTreeSet<&Name>, _) = left
+            .map(|(group, one)| (&group.component, one.name.to_string()))
+            .unzip();
+        let place = |component: &Name| {
+            self.plan
+                .order
+                .iter()
+                .position(|turn| &turn.component == component)
+        };
+        for component in components {
+            if !turns.iter().any(|turn| turn.is(Update::Restart, component)) {
+                let is_later = |turn: &Turn<'_>| place(turn.component) > place(component);
+                let at = turns.iter().position(is_later).unwrap_or(turns.len());
+                turns.insert(at, Turn::new(component, Update::Restart));
+            }
+        }
+        members
+    }
+}
+
+/// Members that have already taken the places of others are only awaited, in the start of their component. To restart them first
+/// would need a healthy component, whose missing members only that start brings back.
+fn skip_finished_exchanges(change: &mut Change<'_>, done: &BTreeSet<String>) {
+    let mut awaited = BTreeSet::new();
+    let turns = &mut change.work.turns;
+    for turn in turns
+        .iter_mut()
+        .filter(|turn| turn.update == Update::Exchange)
+    {
+        let finished = turn.hosts.extract_if(.., |(_, members)| {
+            members.iter().all(|member| done.contains(member))
+        });
+        for (_, members) in finished {
+            change.resumed.extend(members);
+            awaited.insert(turn.component);
+        }
+    }
+    start_after_exchange(turns, |name| awaited.contains(name));
+    turns.retain(|turn| turn.update != Update::Exchange || !turn.hosts.is_empty());
+}
+
+/// Adds the set-up of hosts whose systems have drifted.
+fn repair_systems(hosts: &FactsByHost<'_>, change: &mut Change<'_>) {
+    let planned = change.set_ups();
+    let drifted = hosts.iter().filter(|(host, facts)| {
+        (!facts.drift.is_empty() || facts.marks.contains("pending")) && !planned.contains(**host)
+    });
+    let hosts = Vec::from_iter(drifted.map(|(host, _)| (*host).to_owned()));
+    if !hosts.is_empty() {
+        change.concerned.extend(hosts.iter().cloned());
+        let set_up = SetUp {
+            hosts,
+            has_firewall: true,
+        };
+        change.work.set_ups.insert(0, set_up);
+    }
+}
+
+/// Gives a component with new members a restart, in which they join, even if all of them take the places of others.
+pub(super) fn start_after_exchange(turns: &mut Vec<Turn<'_>>, has_new: impl Fn(&Name) -> bool) {
+    for at in (0..turns.len()).rev() {
+        let component = turns[at].component;
+        if turns[at].update == Update::Exchange
+            && has_new(component)
+            && !turns.iter().any(|turn| turn.is(Update::Restart, component))
+        {
+            turns.insert(at + 1, Turn::new(component, Update::Restart));
+        }
+    }
+}

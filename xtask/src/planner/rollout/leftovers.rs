@@ -1,0 +1,131 @@
+//! The stages about what a rollout does not change, or an earlier command has left behind: drained instances, marks and settings.
+
+use std::collections::BTreeSet;
+
+use lurus_spec::literal::Name;
+use lurus_spec::plan::{Member, Workload};
+use lurus_spec::settings::{NAME, Record};
+use lurus_spec::targets::hosts::{Hosts, quoted};
+
+use super::Planner;
+use super::change::Change;
+use crate::backend::drain;
+use crate::backend::runtime::serves;
+use crate::observe::hosts::Observed;
+use crate::observe::skipped_hosts;
+use crate::step::{Action, Stage, Step};
+use crate::system::remote::Root;
+
+impl Planner<'_> {
+    pub(super) fn is_left_out(&self, member: &Member) -> bool {
+        self.without.iter().any(|host| host == member.host.as_str())
+    }
+
+    /// Takes out the instances that miss a release, and those that are in `drained` already.
+    pub(super) fn keep_out(&self, change: &Change<'_>, drained: &BTreeSet<String>) -> Stage {
+        let is_released = |group: &Workload| {
+            group.members.iter().any(|one| {
+                change.restarted.contains(one.name.as_str())
+                    || change.resumed.contains(one.name.as_str())
+            })
+        };
+        let behind = self.plan.members().filter(|(group, one)| {
+            self.is_left_out(one)
+                && drain::is_routed(self.plan, group)
+                && (is_released(group) || drained.contains(one.name.as_str()))
+        });
+        drain::keep_out(
+            &Hosts,
+            self.plan,
+            &Vec::from_iter(behind.map(|(_, one)| one)),
+            self.without,
+        )
+    }
+
+    /// A load balancer that restarts forgets what it has drained.
+    pub(super) fn keep_out_again(&self, observed: &Observed, change: &Change<'_>) -> Stage {
+        let mut members = self.plan.members();
+        match members.any(|(group, one)| {
+            group.draining.is_some() && change.restarted.contains(one.name.as_str())
+        }) {
+            true => self.keep_out(change, &observed.drained),
+            false => Stage::default(),
+        }
+    }
+
+    /// Puts back what an interrupted command has left drained, once it is ready, and clears the marks of instances that are gone.
+    pub(super) fn put_back(&self, observed: &Observed, change: &Change<'_>) -> Stage {
+        let gone = change
+            .departures
+            .early
+            .iter()
+            .filter(|one| one.successor.is_none() && drain::is_server(self.plan, one.workload));
+        let drained = observed.drained.iter().filter_map(|name| name.parse().ok());
+        let mut servers: BTreeSet<Name> = drained
+            .chain(gone.map(|one| one.member.name.clone()))
+            .collect();
+        servers.retain(|name| {
+            self.plan
+                .member(name)
+                .is_none_or(|(_, one)| !self.is_left_out(one))
+        });
+        let members = servers.iter().filter_map(|name| self.plan.member(name));
+        let ready = members.filter_map(|(group, one)| serves(self.plan, group, one, self.patience));
+        let lines = ready.chain(drain::put_back_by_name(
+            &Hosts,
+            self.plan,
+            &servers,
+            self.without,
+        ));
+        let names = Vec::from_iter(servers.iter().map(Name::to_string));
+        Stage::alone(Action::EndDrain(names), lines.collect())
+    }
+
+    /// The next rollout may read the deployed settings from any host, also from one whose files stay as they are.
+    pub(super) fn share_settings(&self, observed: &Observed, change: &Change<'_>) -> Stage {
+        if change.concerned.is_empty() {
+            return Stage::default();
+        }
+        let mut outdated = observed.settings();
+        outdated.retain(|text| {
+            !Record::parse(text)
+                .changes(&self.compiled.record)
+                .is_empty()
+        });
+        let behind = observed.hosts.iter().filter(|(host, facts)| {
+            !change.concerned.contains(*host)
+                && facts.settings.iter().any(|text| outdated.contains(text))
+        });
+        let (state, home) = (Hosts::state_folder(self.plan), Hosts::folder(self.plan));
+        let pack = quoted(&[
+            "tar",
+            "-cf",
+            "-",
+            "-C",
+            &format!("generated/{}", self.plan.folder),
+            NAME,
+        ]);
+        let steps = behind.map(|(host, _)| {
+            let save = Root(host).script(include_str!("settings.sh"), &[&state, &home]);
+            Step::new(
+                Action::NoteSettings(host.clone()),
+                vec![quoted(&["piped", &pack, &save])],
+            )
+        });
+        Stage::of(steps.collect())
+    }
+
+    pub(super) fn caught_up(&self, observed: &Observed) -> Stage {
+        let mut lines = Vec::new();
+        for (host, facts) in &observed.hosts {
+            let marked = facts
+                .marks
+                .iter()
+                .filter_map(|mark| mark.strip_prefix(skipped_hosts::PREFIX));
+            for other in marked.filter(|other| self.without.iter().all(|down| down != other)) {
+                lines.push(Root(host).run(&["rm", "-f", &skipped_hosts::path(self.plan, other)]));
+            }
+        }
+        Stage::alone(Action::NoteCaughtUp, lines)
+    }
+}

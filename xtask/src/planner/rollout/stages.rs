@@ -1,0 +1,184 @@
+//! Turns each [`Phase`] of a rollout into its stages. No host is asked.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use lurus_spec::literal::Name;
+use lurus_spec::plan::{Member, Workload};
+use lurus_spec::targets::hosts::Hosts;
+
+use super::change::{self, Change};
+use super::empty_start::needed;
+use super::member_lists::ListChange;
+use super::moving::Moving;
+use super::roles::Roles;
+use super::steps::{Builder, due_migrations, share_certificates};
+use super::{Planner, membership};
+use crate::backend::runtime::OnHosts;
+use crate::changes::phases::Phase;
+use crate::observe::hosts::Observed;
+use crate::step::Stage;
+
+impl Builder<'_> {
+    fn phase(&mut self, phase: Phase) {
+        let Self {
+            planner,
+            plan,
+            observed,
+            change,
+            ..
+        } = *self;
+        let (work, record) = (&change.work, &planner.compiled.record);
+        match phase {
+            Phase::NoteFormerHosts => self.add([self.moving.remember(record)]),
+            Phase::AwaitEncryptedClients | Phase::TryCertificate | Phase::KeepOut
+                if self.hosts.is_empty() => {}
+            Phase::AwaitEncryptedClients => self.add([planner.pass.questions(&Hosts, plan)]),
+            Phase::TryCertificate => self.add(self.roles.canary.clone()),
+            Phase::KeepOut => self.add([planner.keep_out(change, &BTreeSet::new())]),
+            Phase::SendFiles => self.send_files(),
+            Phase::FetchImages => self.images(true),
+            Phase::Validate => self.validate(),
+            Phase::OpenFirewalls => self.open_firewalls(&work.opened),
+            Phase::SetUpSystems => {
+                for set_up in &work.set_ups {
+                    self.systems(&set_up.hosts, set_up.has_firewall);
+                }
+            }
+            Phase::FetchImagesOfNewHosts => self.images(false),
+            Phase::StopClients => {
+                let starts = self.empty_starts.iter();
+                self.stages
+                    .extend(starts.flat_map(|start| start.stages(plan, observed)));
+            }
+            Phase::Vacate => {
+                for turn in &work.before_departures {
+                    self.turn(turn);
+                }
+                let removals = change.lists.iter().flat_map(ListChange::removals);
+                self.add(self.moving.vacate(removals.collect()));
+            }
+            Phase::PrepareStores => self.prepare_stores(),
+            Phase::AnnounceAddresses => self.update(&work.announcements),
+            Phase::FenceOldAddresses => self.systems(&work.fenced, true),
+            Phase::UpdateComponents => self.update(&work.turns),
+            Phase::CloseFirewalls => self.systems(&work.closed, true),
+            Phase::OrderCertificates => self.order_certificates(),
+            Phase::Verify => self.verify(),
+            Phase::Finish => self.finish(),
+            Phase::Readdress => self.add(change.lists.iter().filter_map(ListChange::readdress)),
+            Phase::ShareCertificates => {
+                self.add([share_certificates(plan, &observed.by_name(), &work.turns)]);
+            }
+            Phase::EndDrains => self.add([
+                planner.put_back(observed, change),
+                planner.keep_out_again(observed, change),
+            ]),
+            Phase::NoteDeployment => self.add([
+                planner.caught_up(observed),
+                planner.share_settings(observed, change),
+            ]),
+            Phase::RemoveFormerHosts => {
+                self.add(self.moving.leave(record));
+                let has_shrunk =
+                    |group: &Workload| change.before.members_of(group) > record.members_of(group);
+                self.add(self.moving.turnover().after_leaving(has_shrunk));
+            }
+        }
+    }
+
+    pub(super) fn add(&mut self, stages: impl IntoIterator<Item = Stage>) {
+        self.stages.extend(stages);
+    }
+
+    /// By component, what takes the lead from the members that leave.
+    pub(super) fn switchovers(&self) -> BTreeMap<Name, Stage> {
+        let is_there = |member: &Member| {
+            let mut early = self.change.departures.early.iter();
+            self.observed.runs(member) && early.all(|one| one.member.name != member.name)
+        };
+        membership::switchovers(self.plan, self.change.earlier(), is_there)
+    }
+}
+
+impl Planner<'_> {
+    pub(super) fn stages<'p>(
+        &'p self,
+        observed: &Observed,
+        mut change: Change<'p>,
+        roles: &Roles,
+    ) -> Vec<Stage> {
+        let plan = self.plan;
+        self.order(observed, &mut change);
+        let empty_starts = self.empty_starts(observed);
+        if !empty_starts.is_empty() {
+            let (needed, work) = (needed(plan, &empty_starts), &mut change.work);
+            for turns in [&mut work.announcements, &mut work.turns] {
+                turns.retain(|turn| needed.contains(turn.component));
+            }
+        }
+        let moving = Moving {
+            plan,
+            observed,
+            departures: &change.departures,
+            leaders: &roles.leaders,
+        };
+        let mut arrivals = moving.turnover().arrivals(&change.resumed);
+        arrivals.retain(|name, _| {
+            plan.workload(name).is_none_or(|group| {
+                !membership::becomes_a_cluster(group, change.before.members_of(group))
+            })
+        });
+        change::start_after_exchange(&mut change.work.turns, |name| arrivals.contains_key(name));
+        let mut hosts = observed.by_name();
+        hosts.retain(|host, _| change.concerned.contains(*host));
+        let mut builder = Builder {
+            planner: self,
+            plan,
+            observed,
+            change: &change,
+            roles,
+            moving,
+            hosts,
+            runtime: OnHosts::new(plan, self.patience).without(self.without),
+            arrivals,
+            migrations: due_migrations(self, &change.work.turns),
+            stages: Vec::new(),
+            prepared: 0,
+            begun: BTreeSet::new(),
+            started: BTreeMap::new(),
+            released: Vec::new(),
+            empty_starts,
+        };
+        builder.runtime.unready = observed.unready();
+        if builder.is_first_start() {
+            // No load balancer has anything drained, so none is told.
+            let all = Vec::from_iter(builder.hosts.keys().map(ToString::to_string));
+            builder.runtime = builder.runtime.without(&all);
+        }
+        for phase in Phase::ALL {
+            builder.phase(*phase);
+            if *phase == Phase::UpdateComponents && !builder.empty_starts.is_empty() {
+                break;
+            }
+        }
+        let (mut stages, moving) = (builder.stages, builder.moving);
+        stages.retain(|stage| !stage.is_empty());
+        moving.vacate_before_set_ups(&mut stages);
+        if let Some(first) = stages.first_mut() {
+            first.notes.extend(moving.losses());
+            first.notes.extend(change.waived.iter().cloned());
+        }
+        stages
+    }
+
+    /// The stages in which stores without a member list forget the members that go.
+    pub(super) fn leaves(&self, change: &Change<'_>) -> Vec<Stage> {
+        membership::leaves(&Hosts, self.plan, |group| {
+            let mut lists = change.lists.iter();
+            match lists.any(|list| list.group.name == group.name) {
+                true => 0,
+                false => change.before.members_of(group),
+            }
+        })
+    }
+}

@@ -1,0 +1,456 @@
+//! The rounds in which members get new certificates, or a new CA.
+//!
+//! A [`Canary`] tries a new certificate first. In each [`Phase`], all members then get their files. Those that can reload them do,
+//! the others get a rolling restart, and every TLS port is verified.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use lurus_spec::literal::Name;
+use lurus_spec::plan::{Act, Content, Cost, Kind, Member, Plan, Tls, Workload};
+use lurus_spec::targets::Holder;
+use lurus_spec::targets::hosts::{Hosts, quoted};
+use lurus_spec::targets::k3s::K3s;
+
+use super::{Planner, all_pass, command};
+use crate::backend::served_certificates;
+use crate::planner::canary::Canary;
+use crate::safety::CheckedPlan;
+use crate::safety::Waivers;
+use crate::safety::rotation::{Situation, see_status};
+use crate::step::{Action, Reason, Stage, Step};
+use crate::system::outcome::Failure;
+use crate::system::target::On;
+
+/// A program may act on a signal only in its next loop. The next phase relies on it.
+const NOTICED: Duration = Duration::from_secs(12);
+
+/// A part of a rotation. Every member is through with one before the next begins.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Phase {
+    /// Members get new certificates of the same authority.
+    Renew,
+    /// Members trust the next authority too.
+    TrustBoth,
+    /// Members get certificates of the next authority.
+    Switch,
+    /// Members trust only the next authority.
+    TrustNext,
+}
+
+impl Phase {
+    /// The option of `rotate` that begins its rotation.
+    pub(crate) fn option(self) -> &'static str {
+        match self {
+            Self::Renew => "--certificates",
+            Self::TrustBoth | Self::Switch | Self::TrustNext => "--ca",
+        }
+    }
+
+    pub(crate) fn title(self) -> &'static str {
+        match self {
+            Self::Renew => "Members get new keys and certificates",
+            Self::TrustBoth => "Members trust the old and the new CA",
+            Self::Switch => "Members get keys and certificates from the new CA",
+            Self::TrustNext => "Members trust only the new CA",
+        }
+    }
+
+    pub(crate) fn changes_trust(self) -> bool {
+        matches!(self, Self::TrustBoth | Self::TrustNext)
+    }
+}
+
+/// What the store of certificates says.
+#[derive(Clone, Default)]
+pub(crate) struct Stored {
+    /// The phase that has begun, and the members that are through with it.
+    pub(crate) progress: Option<(Phase, BTreeSet<String>)>,
+    pub(crate) has_expired: bool,
+    /// Whether members may have loaded weak certificates.
+    pub(crate) has_served_weak: bool,
+    /// Whether the next CA is another intermediate of the same root, so that members trust it already.
+    pub(crate) keeps_roots: bool,
+}
+
+/// A member that has to be told of new files.
+#[derive(Clone)]
+pub(crate) struct Reader<'p> {
+    workload: &'p Workload,
+    pub(crate) member: &'p Member,
+    /// The command by which it reads them; `None` if it restarts.
+    reload: Option<Vec<String>>,
+}
+
+pub(crate) struct Round<'p> {
+    pub(crate) phase: Phase,
+    pub(crate) work: Work<'p>,
+}
+
+pub(crate) enum Work<'p> {
+    LeaveOut,
+    Try(Canary<'p>),
+    /// The store enters the phase before this.
+    Send,
+    /// Of one component, as is a restart.
+    Reload(Vec<Reader<'p>>),
+    Restart(Vec<Reader<'p>>),
+    AwaitReloads,
+    /// Checks make new connections, and only those show a certificate that does not work.
+    Check,
+    /// If it fails, these have to reload again.
+    Verify(Vec<Reader<'p>>),
+}
+
+impl Round<'_> {
+    pub(crate) fn number(&self) -> &'static str {
+        match self.phase {
+            _ if matches!(self.work, Work::LeaveOut) => "first",
+            Phase::Renew => "1/1",
+            Phase::TrustBoth => "1/3",
+            Phase::Switch => "2/3",
+            Phase::TrustNext => "3/3",
+        }
+    }
+
+    /// The members that are through with the phase once this stage of it has succeeded.
+    pub(crate) fn finished_by(&self, stage: &Stage) -> Vec<String> {
+        match &self.work {
+            Work::Restart(_) => stage.restarts.iter().map(Name::to_string).collect(),
+            Work::Reload(readers) if stage.restarts.is_empty() => readers
+                .iter()
+                .map(|one| one.member.name.to_string())
+                .collect(),
+            Work::LeaveOut
+            | Work::Try(_)
+            | Work::Send
+            | Work::Reload(_)
+            | Work::AwaitReloads
+            | Work::Check
+            | Work::Verify(_) => Vec::new(),
+        }
+    }
+}
+
+pub(crate) struct Certificates<'p> {
+    plan: &'p Plan,
+    on: On,
+    holders: &'p [Holder<'p>],
+    pub(crate) stored: Stored,
+    /// Whether members refuse each other already. Then none of them is healthy before all have their new files.
+    pub(crate) is_broken: bool,
+    pub(crate) since_reloads: Duration,
+    pub(crate) rounds: Vec<Round<'p>>,
+}
+
+impl<'p> Certificates<'p> {
+    /// What is left of the rotation whose first phase is `first`, or its refusal.
+    pub(crate) fn new(
+        plan: &'p Plan,
+        on: On,
+        holders: &'p [Holder<'p>],
+        seen: &Situation,
+        first: Phase,
+        stored: Stored,
+    ) -> Result<Self, Failure> {
+        let servers = holders.iter().filter(|holder| holder.tls.serves.is_some());
+        let mut servers = servers.flat_map(|holder| holder.members);
+        let is_broken = stored.has_expired
+            || stored.has_served_weak && servers.any(|member| seen.problem(member).is_some());
+        let mut phases = match (first, is_broken) {
+            (Phase::Renew, _) => vec![Phase::Renew],
+            (_, true) => vec![Phase::TrustNext],
+            (_, false) => vec![Phase::TrustBoth, Phase::Switch, Phase::TrustNext],
+        };
+        let begun = stored.progress.as_ref().map(|(phase, _)| *phase);
+        phases.retain(|phase| Some(*phase) >= begun);
+        let mut rotation = Self {
+            plan,
+            on,
+            holders,
+            stored,
+            is_broken,
+            since_reloads: Duration::ZERO,
+            rounds: vec![Round {
+                phase: phases[0],
+                work: Work::LeaveOut,
+            }],
+        };
+        rotation.must_be_ready(&phases, seen)?;
+        for phase in phases {
+            let all = rotation.work(phase, begun == Some(phase), seen).into_iter();
+            rotation
+                .rounds
+                .extend(all.map(|work| Round { phase, work }));
+        }
+        Ok(rotation)
+    }
+
+    /// Broken certificates are an outage already, which only the restarts can end.
+    pub(crate) fn planner(&self, seen: Situation, waivers: Waivers) -> Planner<'p> {
+        let has_begun = self.stored.progress.is_some();
+        let planner = Planner::new(self.plan, self.on, seen, has_begun, waivers);
+        match self.is_broken {
+            true => planner.confirmed(),
+            false => planner,
+        }
+    }
+
+    pub(crate) fn members(&self, seen: &Situation) -> Vec<&'p Member> {
+        let members = self.holders.iter().flat_map(|holder| holder.members);
+        members.filter(|member| seen.takes_part(member)).collect()
+    }
+
+    fn work(&self, phase: Phase, has_begun: bool, seen: &Situation) -> Vec<Work<'p>> {
+        let mut work = Vec::new();
+        // A trial needs old certificates that work, and checks that can pass.
+        if !phase.changes_trust() && !has_begun && !self.is_broken && seen.without.is_empty() {
+            let candidates = Canary::candidates(self.on, self.plan, self.holders);
+            work.extend(candidates.into_iter().next().map(Work::Try));
+        }
+        work.push(Work::Send);
+        let readers = self.readers(phase, seen).into_iter();
+        let (reloads, restarts): (Vec<_>, Vec<_>) = readers.partition(|one| one.reload.is_some());
+        let are_peers =
+            |one: &Reader<'_>, next: &Reader<'_>| one.workload.component == next.workload.component;
+        work.extend(
+            reloads
+                .chunk_by(are_peers)
+                .map(|peers| Work::Reload(peers.to_vec())),
+        );
+        work.extend(
+            restarts
+                .chunk_by(are_peers)
+                .map(|peers| Work::Restart(peers.to_vec())),
+        );
+        if !reloads.is_empty() {
+            work.push(Work::AwaitReloads);
+        }
+        work.push(Work::Check);
+        if !phase.changes_trust() || self.is_broken {
+            work.push(Work::Verify(reloads));
+        }
+        work
+    }
+
+    /// Who has to be told in a phase, in the order of the plan. Tasks read the files when they run next.
+    fn readers(&self, phase: Phase, seen: &Situation) -> Vec<Reader<'p>> {
+        let mut readers = Vec::new();
+        for turn in &self.plan.order {
+            for &Holder {
+                workload,
+                tls,
+                members,
+                ..
+            } in self.holders
+            {
+                if workload.component != turn.component || workload.kind != Kind::Service {
+                    continue;
+                }
+                let renewal = tls.serves.as_ref().map(|serves| &serves.renewal);
+                let costs = match phase {
+                    Phase::Renew | Phase::Switch => [renewal, None],
+                    Phase::TrustBoth => [Some(&tls.trust), None],
+                    Phase::TrustNext => [Some(&tls.trust), renewal.filter(|_| self.is_broken)],
+                };
+                let costs = costs.into_iter().flatten();
+                let costs = BTreeSet::from_iter(costs.filter(|cost| **cost != Cost::Nothing));
+                let Some(cost) = costs.first() else { continue };
+                let reload = Holder::reload(cost).filter(|_| costs.len() == 1);
+                let members = members.iter().filter(|member| seen.takes_part(member));
+                readers.extend(members.map(|member| Reader {
+                    workload,
+                    member,
+                    reload: reload.clone(),
+                }));
+            }
+        }
+        readers
+    }
+
+    fn must_be_ready(&self, phases: &[Phase], seen: &Situation) -> Result<(), Failure> {
+        let (plan, on, has_begun) = (self.plan, self.on, self.stored.progress.is_some());
+        seen.must_reach(plan, &self.members(seen))?;
+        let readers = phases.iter().flat_map(|phase| self.readers(*phase, seen));
+        // After an interruption, a member may be unhealthy for lack of its reload.
+        let readers = readers.filter(|one| !has_begun || one.reload.is_none());
+        let problems = match self.is_broken {
+            true => Vec::new(),
+            false => seen.problems(&Vec::from_iter(readers.map(|one| one.member)), has_begun),
+        };
+        let advice = match phases.first().filter(|_| has_begun) {
+            Some(phase) => {
+                let resume = command(plan.folder.as_str(), &[phase.option()], on.name());
+                format!("fix that, and run `{resume}` to resume")
+            }
+            None => see_status(plan, on),
+        };
+        seen.must_take_certificates(problems, advice)
+    }
+
+    fn is_needless(&self, phase: Phase) -> bool {
+        phase.changes_trust() && self.stored.keeps_roots && !self.is_broken
+    }
+
+    fn is_done(&self, phase: Phase, member: &Member) -> bool {
+        let progress = self.stored.progress.as_ref();
+        progress.is_some_and(|(begun, done)| *begun == phase && done.contains(member.name.as_str()))
+    }
+
+    /// The members that restart in a round. An interruption, or an expired certificate, may have stopped some.
+    pub(crate) fn due(
+        &self,
+        round: &Round<'p>,
+        seen: &Situation,
+    ) -> Vec<(&'p Workload, &'p Member)> {
+        let (Work::Reload(readers) | Work::Restart(readers)) = &round.work else {
+            return Vec::new();
+        };
+        let due = readers.iter().filter(|one| {
+            let restarts = one.reload.is_none() && !self.is_done(round.phase, one.member);
+            !self.is_needless(round.phase) && (restarts || seen.is_stopped(one.member))
+        });
+        due.map(|one| (one.workload, one.member)).collect()
+    }
+
+    /// Plans the round after those that the planner has seen.
+    pub(crate) fn plan(
+        &self,
+        round: &Round<'p>,
+        planner: &mut Planner<'_>,
+    ) -> Result<CheckedPlan, Failure> {
+        let (phase, due) = (round.phase, self.due(round, &planner.seen));
+        let stages = match &round.work {
+            Work::LeaveOut => planner.leave_out(),
+            _ if self.is_needless(phase) => Vec::new(),
+            Work::Try(canary) => vec![self.trial(canary, &planner.seen)],
+            Work::Send => vec![Stage::of(self.deliveries(phase, &planner.seen))],
+            Work::Reload(readers) => {
+                let mut stages = planner.restart(&due, Reason::Certificates, None);
+                let left = readers
+                    .iter()
+                    .filter(|one| !self.is_done(phase, one.member));
+                let steps = left.map(|one| self.reload(one, planner));
+                stages.push(Stage::of(steps.collect::<Result<_, _>>()?));
+                stages
+            }
+            Work::Restart(_) if self.is_broken => {
+                planner.restart(&due, Reason::ExpiredCertificates, None)
+            }
+            Work::Restart(_) => planner.restart(&due, Reason::Certificates, None),
+            Work::AwaitReloads => {
+                let left = NOTICED.saturating_sub(self.since_reloads).as_secs();
+                vec![Stage::alone(
+                    Action::AwaitReloads,
+                    vec![format!("sleep {left}")],
+                )]
+            }
+            Work::Check => {
+                let with_tls =
+                    BTreeSet::from_iter(self.holders.iter().map(|one| &one.workload.component));
+                let all = self.plan.order.iter().map(|turn| &turn.component);
+                vec![all_pass(all.filter(|name| with_tls.contains(name)))]
+            }
+            Work::Verify(_) => vec![self.verification(&planner.seen)],
+        };
+        planner.checked(stages)
+    }
+
+    /// The lines that wait until the TLS ports of a member serve its certificate.
+    fn served(&self, holder: &Holder<'_>, member: &Member, seen: &Situation) -> Vec<String> {
+        match seen.takes_part(member) && !seen.unroutable.contains(member.name.as_str()) {
+            true => served_certificates::lines(self.on, self.plan, holder, member),
+            false => Vec::new(),
+        }
+    }
+
+    fn trial(&self, canary: &Canary<'_>, seen: &Situation) -> Stage {
+        let mut loaded = self.served(canary.holder, canary.member, seen);
+        if loaded.is_empty() {
+            loaded.push(format!("sleep {}", NOTICED.as_secs()));
+        }
+        let mut stage = canary.stage(loaded);
+        stage
+            .notes
+            .push("it gets its old one back if it fails".to_owned());
+        stage
+    }
+
+    /// The steps after which every member sees its new files.
+    fn deliveries(&self, phase: Phase, seen: &Situation) -> Vec<Step> {
+        let step = |to: &str, lines| Step::new(Action::SendCertificates(to.to_string()), lines);
+        match self.on {
+            On::Local => Vec::new(),
+            On::Hosts => {
+                let folder = format!("provided/{}", Tls::FOLDER);
+                let hosts = BTreeSet::from_iter(
+                    self.members(seen).into_iter().map(|one| one.host.as_str()),
+                );
+                let put = |host: &str| step(host, vec![Hosts::put(self.plan, host, &folder)]);
+                hosts.into_iter().map(put).collect()
+            }
+            On::K3s => {
+                let holders = self.holders.iter();
+                let steps =
+                    holders.map(|holder| step(holder.name.as_str(), self.to_pods(phase, holder)));
+                steps.filter(|step| !step.lines.is_empty()).collect()
+            }
+        }
+    }
+
+    fn to_pods(&self, phase: Phase, holder: &Holder<'_>) -> Vec<String> {
+        let (plan, is_trust) = (self.plan, phase.changes_trust());
+        let file = if is_trust { "ca.crt" } else { Content::CHAIN };
+        let mut lines = K3s::certify(plan, holder);
+        let is_read =
+            holder.workload.kind == Kind::Service && (is_trust || holder.tls.serves.is_some());
+        let cat = Act::Run(vec!["cat".to_owned(), format!("{}/{file}", Tls::MOUNT)]);
+        let members = holder.members.iter().filter(|_| is_read);
+        let cats = Vec::from_iter(
+            members.filter_map(|member| self.on.target().command(plan, member, &cat)),
+        );
+        let copy = format!("generated/{}/{}/{file}", plan.folder, holder.folder);
+        let same = Vec::from_iter(cats.iter().map(|cat| format!("{cat} | cmp - {copy}")));
+        let what = "the members to see the new files";
+        let same = quoted(&["awaits", what, "300", &same.join("; ")]);
+        if let Some(cat) = cats.first() {
+            // Nobody can look into an image without `cat`: this is the longest that its host takes.
+            lines.push(format!(
+                "if {cat} >/dev/null; then {same}; else sleep 120; fi"
+            ));
+        }
+        lines
+    }
+
+    fn reload(&self, reader: &Reader<'_>, planner: &Planner<'_>) -> Result<Step, Failure> {
+        let member = reader.member;
+        let mut line = planner.inside(member, reader.reload.as_deref().unwrap_or_default())?;
+        // A reload may need a connection, which the certificate in use prevents.
+        if self.is_broken
+            && let Some(restart) = self.on.target().command(self.plan, member, &Act::Restart)
+        {
+            line += &format!(" || {restart}");
+        }
+        let action = Action::ReloadCertificates(member.name.to_string());
+        Ok(Step::new(action, vec![line]))
+    }
+
+    /// It has one step for each host, because sshd limits concurrent logins.
+    fn verification(&self, seen: &Situation) -> Stage {
+        let mut hosts: BTreeMap<&str, (Vec<&str>, Vec<String>)> = BTreeMap::new();
+        for holder in self.holders {
+            for member in holder.members {
+                let served = self.served(holder, member, seen);
+                if !served.is_empty() {
+                    let (members, lines) = hosts.entry(member.host.as_str()).or_default();
+                    members.push(member.name.as_str());
+                    lines.extend(served);
+                }
+            }
+        }
+        let steps = hosts.into_values().map(|(members, lines)| {
+            Step::new(Action::VerifyCertificates(members.join(", ")), lines)
+        });
+        Stage::of(steps.collect())
+    }
+}

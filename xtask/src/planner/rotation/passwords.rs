@@ -1,0 +1,281 @@
+//! The rounds in which members get new passwords. A member that needs several is recreated only once.
+//!
+//! Each round may be repeated, and with the old and the new value exchanged, the same rounds roll a rotation back.
+
+use std::collections::BTreeSet;
+
+use lurus_spec::plan::{Kind, Member, Plan, Workload};
+
+use super::order::{SharedTask, turns};
+use super::steps::{Recreation, Task};
+use super::{Change, Planner, all_pass, command};
+use crate::safety::CheckedPlan;
+use crate::safety::rotation::{Situation, must_be_healthy, must_rotate_any, see_status};
+use crate::step::{Action, Reason, Stage};
+use crate::system::outcome::Failure;
+use crate::system::target::On;
+
+pub(crate) struct Passwords<'p> {
+    pub(crate) changes: Vec<Change<'p>>,
+    /// Those that cannot do without the hosts that are left out.
+    pub(crate) postponed: Vec<Change<'p>>,
+    pub(crate) rounds: Vec<Round<'p>>,
+}
+
+/// It names changes by their places in [`Passwords::changes`].
+pub(crate) struct Round<'p> {
+    pub(crate) number: String,
+    work: Work<'p>,
+    /// The changes that it is for.
+    pub(crate) of: Vec<usize>,
+    /// The changes that are complete after it.
+    pub(crate) ends: Vec<usize>,
+}
+
+enum Work<'p> {
+    LeaveOut,
+    /// A command in one member reads the new and the old value.
+    Tell(Task<'p>, &'p [String]),
+    /// Members of one group get the new values.
+    Recreate(Recreation, Vec<(&'p Workload, &'p Member)>),
+    /// Only now has every client the values that its check needs.
+    Check,
+}
+
+impl<'p> Round<'p> {
+    fn new(number: String, work: Work<'p>, of: &[usize]) -> Self {
+        Self {
+            number,
+            work,
+            of: of.to_vec(),
+            ends: Vec::new(),
+        }
+    }
+
+    /// Whether the copies of the target need the new values before it.
+    pub(crate) fn needs_copies(&self) -> bool {
+        matches!(self.work, Work::Recreate(..))
+    }
+
+    /// Whether a member that has restarted in it is finished with its changes.
+    pub(crate) fn finishes_members(&self) -> bool {
+        matches!(
+            self.work,
+            Work::Recreate(Recreation::Usual | Recreation::Deferred, _)
+        )
+    }
+}
+
+impl<'p> Passwords<'p> {
+    /// Orders these changes, or refuses them.
+    pub(crate) fn new(
+        plan: &Plan,
+        on: On,
+        seen: &Situation,
+        mut changes: Vec<Change<'p>>,
+    ) -> Result<Self, Failure> {
+        // The usual ones then follow each other, and can share their restarts.
+        changes.sort_by_key(Change::restarts_as_usual);
+        let postponed =
+            Vec::from_iter(changes.extract_if(.., |change| is_out_of_reach(change, seen)));
+        for change in &mut changes {
+            for phase in &mut change.stages {
+                phase.steps.retain(|task| seen.takes_part(task.member));
+            }
+        }
+        settle_deferred(&mut changes);
+        let passwords = Self {
+            rounds: rounds(&changes),
+            changes,
+            postponed,
+        };
+        if passwords.changes.is_empty() && !passwords.has_begun() {
+            must_rotate_any(passwords.skipped())?;
+        } else {
+            passwords.must_be_ready(plan, on, seen)?;
+        }
+        Ok(passwords)
+    }
+
+    pub(crate) fn has_begun(&self) -> bool {
+        let mut all = self.changes.iter().chain(&self.postponed);
+        all.any(|change| change.has_begun)
+    }
+
+    /// A sentence for each postponed change.
+    pub(crate) fn skipped(&self) -> Vec<String> {
+        let sentences = self.postponed.iter().map(|change| {
+            format!(
+                "{} keeps its value, because {} is only on hosts that are left out: \
+                 rotate it when they are back",
+                change.name, change.secret.owner
+            )
+        });
+        sentences.collect()
+    }
+
+    pub(crate) fn members(&self) -> Vec<&'p Member> {
+        let tasks = self.changes.iter().flat_map(Change::tasks);
+        tasks.map(|task| task.member).collect()
+    }
+
+    fn must_be_ready(&self, plan: &Plan, on: On, seen: &Situation) -> Result<(), Failure> {
+        // The checker has to know the peers of whoever restarts.
+        let restarts = self.rounds.iter().flat_map(|round| self.due(round, seen));
+        let components = BTreeSet::from_iter(restarts.map(|(group, _)| &group.component));
+        let peers = plan
+            .members()
+            .filter(|(group, _)| components.contains(&group.component));
+        let mut needed = Vec::from_iter(peers.map(|(_, member)| member));
+        needed.extend(self.members());
+        seen.must_reach(plan, &needed)?;
+
+        let tasks = self.changes.iter().flat_map(|change| {
+            // Members may be down because of the secret: others have issued a new one, or the last try ended here.
+            let is_cure = change.secret.given.is_some() || change.has_begun;
+            change
+                .tasks()
+                .filter(move |task| !is_cure || task.tells.is_some())
+        });
+        let problems = seen.problems(
+            &Vec::from_iter(tasks.map(|task| task.member)),
+            self.has_begun(),
+        );
+        let resume = command(plan.folder.as_str(), &[], on.name());
+        let advice = match self.has_begun() {
+            true => format!("fix that, and run `{resume}` to resume"),
+            false => see_status(plan, on),
+        };
+        must_be_healthy(&problems, &advice)
+    }
+
+    /// The variables that a round is for.
+    pub(crate) fn names(&self, round: &Round<'_>) -> Vec<&str> {
+        Vec::from_iter(
+            round
+                .of
+                .iter()
+                .map(|place| self.changes[*place].name.as_str()),
+        )
+    }
+
+    fn is_finished(&self, round: &Round<'_>, member: &Member) -> bool {
+        let mut changes = round.of.iter().map(|place| &self.changes[*place]);
+        changes.all(|change| change.finished.contains(member.name.as_str()))
+    }
+
+    /// The members that restart in a round.
+    pub(crate) fn due(
+        &self,
+        round: &Round<'p>,
+        seen: &Situation,
+    ) -> Vec<(&'p Workload, &'p Member)> {
+        let is_down =
+            |group: &Workload, member| group.kind == Kind::Service && seen.is_stopped(member);
+        match &round.work {
+            Work::Tell(task, _) if is_down(task.workload, task.member) => {
+                vec![(task.workload, task.member)]
+            }
+            Work::Recreate(_, members) => {
+                let mut due = members.clone();
+                due.retain(|&(group, one)| is_down(group, one) || !self.is_finished(round, one));
+                due
+            }
+            Work::LeaveOut | Work::Tell(..) | Work::Check => Vec::new(),
+        }
+    }
+
+    /// Plans the round after those that the planner has seen.
+    pub(crate) fn plan(
+        &self,
+        round: &Round<'p>,
+        planner: &mut Planner<'_>,
+    ) -> Result<CheckedPlan, Failure> {
+        let due = self.due(round, &planner.seen);
+        let stages = match &round.work {
+            Work::LeaveOut => planner.leave_out(),
+            Work::Tell(task, command) => {
+                let (member, names) = (task.member, self.names(round).join(", "));
+                let action = Action::TellSecrets(member.name.to_string(), names, task.purpose);
+                let mut stages = planner.restart(&due, Reason::Secrets, None);
+                stages.push(Stage::alone(action, vec![planner.inside(member, command)?]));
+                stages
+            }
+            Work::Recreate(Recreation::Usual | Recreation::Deferred, _) => {
+                planner.restart(&due, Reason::Secrets, None)
+            }
+            Work::Recreate(Recreation::TemporaryLogin, _) => {
+                let Change { secret, name, .. } = &self.changes[round.of[0]];
+                let login = planner.plan.temporary_logins.get(&secret.name);
+                let login = login.map(|login| format!("{} {} {name}", login.temporary, login.user));
+                // No later round restarts a finished member, so it must not get a login that is about to be removed.
+                let (finished, others): (Vec<_>, Vec<_>) = due
+                    .into_iter()
+                    .partition(|(_, member)| self.is_finished(round, member));
+                let mut stages = planner.restart(&finished, Reason::Secrets, None);
+                stages.extend(planner.restart(&others, Reason::Secrets, login));
+                stages
+            }
+            Work::Check => vec![all_pass(planner.restarted.iter())],
+        };
+        planner.checked(stages)
+    }
+}
+
+/// Whether only hosts that are left out could make a data store accept the new value.
+fn is_out_of_reach(change: &Change<'_>, seen: &Situation) -> bool {
+    let told = Vec::from_iter(change.tasks().filter(|task| task.tells.is_some()));
+    change.secret.in_data
+        && !change.is_copied
+        && !told.is_empty()
+        && !told.iter().any(|task| seen.takes_part(task.member))
+}
+
+fn rounds<'p>(changes: &[Change<'p>]) -> Vec<Round<'p>> {
+    let tasks = turns(changes);
+    let chunks = Vec::from_iter(tasks.chunk_by(is_one_restart));
+    let mut rounds = vec![Round::new("first".to_owned(), Work::LeaveOut, &[])];
+    for (number, chunk) in (1..).zip(&chunks) {
+        let SharedTask { step: first, of } = &chunk[0];
+        let members = chunk
+            .iter()
+            .map(|task| (task.step.workload, task.step.member));
+        let work = match first.tells {
+            Some(command) => Work::Tell(*first, command),
+            None => Work::Recreate(first.recreation, members.collect()),
+        };
+        rounds.push(Round::new(format!("{number}/{}", chunks.len()), work, of));
+    }
+    for place in 0..changes.len() {
+        // A secret that nobody reads has no round of its own.
+        let last = rounds.iter().rposition(|round| round.of.contains(&place));
+        rounds[last.unwrap_or(0)].ends.push(place);
+    }
+    rounds.push(Round::new("end".to_owned(), Work::Check, &[]));
+    rounds
+}
+
+/// Whether two tasks belong to one rolling restart: of one group, for the same secrets.
+fn is_one_restart(one: &SharedTask<'_>, next: &SharedTask<'_>) -> bool {
+    let restarts = one.step.tells.is_none() && next.step.tells.is_none();
+    restarts
+        && one.step.recreation == next.step.recreation
+        && one.step.workload.name == next.step.workload.name
+        && one.of == next.of
+}
+
+/// Drops the deferred restarts of members that a later change recreates anyway, and then the phases without steps.
+fn settle_deferred(changes: &mut [Change<'_>]) {
+    let mut later = BTreeSet::new();
+    for change in changes.iter_mut().rev() {
+        for phase in &mut change.stages {
+            let is_needed = |task: &Task<'_>| {
+                task.recreation != Recreation::Deferred || !later.contains(&task.member.name)
+            };
+            phase.steps.retain(is_needed);
+        }
+        change.stages.retain(|phase| !phase.steps.is_empty());
+        let recreated = change.tasks().filter(|task| task.tells.is_none());
+        later.extend(recreated.map(|task| task.member.name.clone()));
+    }
+}

@@ -1,0 +1,274 @@
+//! Puts a component's own check before each stop of a member, and gives the checks that planners ask for their commands.
+//!
+//! A store is also checked before its first stop: Docker's health says nothing about replication. Other components are checked
+//! there only if nothing changes, since their new files may be the fix.
+
+use std::collections::BTreeSet;
+
+use lurus_spec::literal::Name;
+
+use super::rules::{Interruption, Rules};
+use super::state::is_store;
+use super::{Exception, Risk, State, Waivers};
+use crate::backend::checks::{When, health_check};
+use crate::backend::host::awaits;
+use crate::observe::alerts::Alerts;
+use crate::observe::skipped_hosts::can_be_checked;
+use crate::step::{Action, Does, Reason, Stage, Step};
+use crate::system::target::On;
+
+/// The stage that waits until a component is healthy, for a planner. The checker drops it if there is nothing to ask.
+pub(crate) fn healthy(component: &Name) -> Stage {
+    Stage::alone(Action::Healthy(component.to_string()), Vec::new())
+}
+
+/// The same for the whole cluster.
+pub(crate) fn all_healthy() -> Stage {
+    Stage::alone(Action::AllHealthy, Vec::new())
+}
+
+/// Follows a plan from stage to stage.
+pub(super) struct Gates<'a> {
+    rules: &'a Rules<'a>,
+    waivers: Waivers,
+    /// The components whose check is waived, each with its note.
+    waived: Vec<(&'a Name, String)>,
+    /// Those with a member that this plan has restarted, or that has to catch up.
+    recovering: BTreeSet<&'a Name>,
+    /// Those that have passed their check since a member last stopped or started.
+    passed: BTreeSet<&'a Name>,
+}
+
+impl<'a> Gates<'a> {
+    pub(super) fn new(rules: &'a Rules<'a>, state: &State, waivers: Waivers) -> Self {
+        let components = rules.plan.order.iter().map(|turn| &turn.component);
+        let waived = components.filter_map(|component| {
+            let note = waiver_of_restart(rules, state, waivers, component)?;
+            Some((component, note))
+        });
+        Self {
+            rules,
+            waivers,
+            waived: waived.collect(),
+            recovering: BTreeSet::new(),
+            passed: BTreeSet::new(),
+        }
+    }
+
+    /// The check before the first host is taken out. It cannot pass if that one is out already.
+    pub(super) fn first(&self, state: &State, notes: &mut Vec<String>) -> Option<Stage> {
+        notes.extend(self.waived.iter().map(|(_, note)| note.clone()));
+        let taken = self.rules.hosts_taken_out();
+        let is_out = |host: &&str| state.holds.out.contains_key(*host);
+        if taken.is_empty() || taken.iter().any(is_out) {
+            return None;
+        }
+        let fact = "nothing is checked before the first host";
+        if let Some(note) = self.waivers.note(Risk::SkippedCheck, fact) {
+            notes.push(note);
+            return None;
+        }
+        Some(Stage::of(vec![self.all(state)]))
+    }
+
+    /// The check that has to pass before a stage stops these members. A waiver goes into its `notes`.
+    pub(super) fn before(
+        &self,
+        state: &State,
+        stops: &[Interruption<'a>],
+        notes: &mut Vec<String>,
+    ) -> Option<Stage> {
+        let (plan, first) = (self.rules.plan, stops.first()?);
+        let component = &first.group.component;
+        let name = component.as_str();
+        let is_requested = first.reason == Reason::Requested;
+        let is_recovering = self.recovering.contains(component)
+            // The check of a single member may need its clients to have a new secret, too.
+            || state.restarted.contains(name) && first.group.members.len() > 1;
+        let has_peers = |one: &Interruption<'_>| {
+            let mut peers = self.rules.peers(one.group, &one.member);
+            peers.next().is_some()
+        };
+        let is_due = is_recovering || is_requested || stops.iter().any(has_peers);
+        if !is_due || self.passed.contains(component) || state.forming.contains(name) {
+            return None;
+        }
+        let mut lines = self.check(state, component, false);
+        // The check of the monitoring is about the others, so it passes only once they have all changed.
+        if plan
+            .order
+            .iter()
+            .any(|turn| turn.watches && turn.component == *component)
+            && !is_requested
+        {
+            let is_rotation = matches!(first.reason, Reason::Secrets | Reason::Certificates);
+            if !is_recovering || self.rules.on == On::Hosts && !is_rotation {
+                return None;
+            }
+            lines.clear();
+        }
+        if !is_recovering {
+            if lines.is_empty() && !is_requested {
+                return None;
+            }
+            if let Some(note) = self.waiver_of_first(state, stops) {
+                notes.extend((!lines.is_empty()).then_some(note));
+                return None;
+            }
+        }
+        Some(Stage::of(vec![self.step(state, component, lines)]))
+    }
+
+    /// Why the first stop does not wait for a check, which may fail until this very plan has run.
+    fn waiver_of_first(&self, state: &State, stops: &[Interruption<'a>]) -> Option<String> {
+        let component = &stops[0].group.component;
+        let skipped = format!("{component} is not checked before its first restart");
+        let is_cause = |name: &&str| {
+            let is_stuck = |one: &Interruption<'_>| {
+                one.member.member == *name
+                    && (state.problems.contains_key(*name) || self.rules.is_repair(state, one))
+            };
+            state.suspects.contains(*name)
+                || state.missing.contains(*name)
+                || stops.iter().any(is_stuck)
+        };
+        let members = self.rules.plan.members();
+        let own = members.filter(|(group, _)| group.component == *component);
+        if let Some(cause) = own.map(|(_, one)| one.name.as_str()).find(is_cause) {
+            let fact = format!("{skipped}, because {cause} may need it");
+            return Waivers::from(Exception::Repair).note(Risk::SkippedCheck, &fact);
+        }
+        // The waiver that lets it stop beside an unhealthy peer would be of no use before a check that counts that peer.
+        let mut refusals = stops.iter().flat_map(|one| self.rules.may_stop(state, one));
+        let risk = refusals.next().map_or(Risk::SkippedCheck, |one| one.risk);
+        self.waivers.note(risk, &skipped)
+    }
+
+    /// Gives the checks in the stage with this index their commands.
+    pub(super) fn fill(&self, state: &State, at: usize, stage: &mut Stage) {
+        for step in stage.steps.iter_mut().filter(|step| step.lines.is_empty()) {
+            if let Some(component) = self.checked_by(&step.action) {
+                let later = self.rules.stages[at + 1..].iter();
+                let mut later = later.flat_map(|stage| &stage.steps);
+                let is_last = later.all(|other| other.action != step.action);
+                *step = self.step(state, component, self.check(state, component, is_last));
+            } else if step.action == Action::AllHealthy {
+                *step = self.all(state);
+            }
+        }
+        stage.steps.retain(|step| !step.is_blank_check());
+    }
+
+    /// Notes that a stage has run.
+    pub(super) fn pass(&mut self, state: &mut State, stage: &Stage) {
+        for step in &stage.steps {
+            self.passed.extend(self.checked_by(&step.action));
+            state.is_untouched &=
+                !matches!(step.action, Action::Restart(_, Reason::Replacement, _));
+            for effect in step.action.effects() {
+                let Some(group) = self.rules.group(&effect.group) else {
+                    continue;
+                };
+                self.passed.remove(&group.component);
+                if effect.does != Does::Start {
+                    continue;
+                }
+                state.problems.remove(&effect.to.member);
+                state.suspects.remove(&effect.to.member);
+                state.missing.remove(&effect.to.member);
+                // No other replica may stop while one is still cloning or catching up.
+                let own = state.groups.get(&effect.group);
+                let is_replica = own.is_some_and(|own| own.can_switch_over && own.is_replicated);
+                if is_replica && is_store(group) || matches!(step.action, Action::Resume(_)) {
+                    self.recovering.insert(&group.component);
+                }
+            }
+        }
+        for one in self.rules.interruptions(stage) {
+            self.recovering.insert(&one.group.component);
+            state.forming.remove(one.group.component.as_str());
+            state.is_untouched = false;
+        }
+    }
+
+    fn checked_by(&self, action: &Action) -> Option<&'a Name> {
+        let Action::Healthy(name) = action else {
+            return None;
+        };
+        let mut components = self.rules.plan.order.iter().map(|turn| &turn.component);
+        components.find(|component| component.as_str() == name)
+    }
+
+    /// The lines of a component's own check; none if it is waived, or cannot pass. At the last one, nothing is pending any more.
+    fn check(&self, state: &State, component: &Name, is_last: bool) -> Vec<String> {
+        let Rules { plan, on, .. } = *self.rules;
+        let own = plan
+            .members()
+            .filter(|(group, _)| group.component == *component);
+        let hosts = own.map(|(_, member)| member.host.to_string());
+        let mut absent = Vec::from_iter(hosts.filter(|host| state.absence(on, host).is_some()));
+        absent.extend(state.left_out.iter().cloned());
+        let name = component.as_str();
+        let is_waived = self.waived.iter().any(|(own, _)| *own == component);
+        if is_waived || state.failing.contains(name) || !can_be_checked(plan, &absent, component) {
+            return Vec::new();
+        }
+        let configure = Action::Configure(name.to_owned());
+        let mut steps = self.rules.stages.iter().flat_map(|stage| &stage.steps);
+        let is_unsettled = state.unsettled.contains(name)
+            || steps.any(|step| step.action == configure && !step.is_empty());
+        let when = When {
+            older_members: !is_last && state.older.contains(name),
+            settings_pending: state.leaves_settings || !is_last && is_unsettled,
+        };
+        health_check(on.target(), plan, component, when)
+    }
+
+    /// It also fails at a new critical alert.
+    fn step(&self, state: &State, component: &Name, mut lines: Vec<String>) -> Step {
+        let alerts = state.alerts.as_ref().filter(|_| !state.is_untouched);
+        lines.extend(alerts.map(Alerts::no_new_alerts));
+        Step::new(Action::Healthy(component.to_string()), lines)
+    }
+
+    fn all(&self, state: &State) -> Step {
+        let Rules { plan, on, .. } = *self.rules;
+        let turns = plan.order.iter();
+        let checks =
+            turns.flat_map(|turn| health_check(on.target(), plan, &turn.component, When::SETTLED));
+        // Alerts about the host that was out take a few minutes to resolve.
+        let alerts = state.alerts.iter();
+        let alerts =
+            alerts.map(|alerts| awaits("new alerts to resolve", 600, &alerts.no_new_alerts()));
+        Step::new(Action::AllHealthy, checks.chain(alerts).collect())
+    }
+}
+
+/// Why a restart that changes nothing goes without any check of this component: it would not pass afterwards either.
+fn waiver_of_restart(
+    rules: &Rules<'_>,
+    state: &State,
+    waivers: Waivers,
+    component: &Name,
+) -> Option<String> {
+    let requested = rules.actions().filter_map(|action| {
+        let Action::Restart(members, Reason::Requested, _) = action else {
+            return None;
+        };
+        Some(members)
+    });
+    let groups = requested
+        .flatten()
+        .filter_map(|one| rules.group(&one.member.group));
+    let groups = Vec::from_iter(groups.filter(|group| group.component == *component));
+    groups.first()?;
+    let skipped = format!("{component} is not checked");
+    waivers.note(Risk::SkippedCheck, &skipped).or_else(|| {
+        let members = rules.plan.members();
+        let mut own = members.filter(|(group, _)| group.component == *component);
+        let problem = own.find_map(|(_, one)| state.problems.get(one.name.as_str()));
+        let problem = problem.filter(|_| groups.iter().all(|group| group.volumes.is_empty()))?;
+        let fact = format!("{skipped}, because {problem}");
+        Waivers::from(Exception::Repair).note(Risk::SkippedCheck, &fact)
+    })
+}

@@ -1,0 +1,253 @@
+//! What a rotation knows about the cluster, and what keeps it from beginning.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use lurus_spec::plan::{Member, Plan};
+use lurus_spec::targets::hosts::Hosts;
+
+use crate::backend::runtime::{States, Unready};
+use crate::observe::alerts::Alerts;
+use crate::observe::hosts::{LOCAL, Observed};
+use crate::observe::skipped_hosts;
+use crate::safety::{Holds, Waivers};
+use crate::system::outcome::{Failure, refuse};
+use crate::system::target::On;
+
+/// How many seconds the clocks of members may be behind this one.
+pub(crate) const BEHIND: i64 = 300;
+
+/// The local Docker and Kubernetes count as a host with an empty name.
+#[derive(Clone, Default)]
+pub(crate) struct Situation {
+    pub(crate) states: States,
+    pub(crate) unready: Unready,
+    pub(crate) leaders: BTreeSet<String>,
+    pub(crate) alerts: Option<Alerts>,
+    pub(crate) holds: Holds,
+    /// The hosts that are left out.
+    pub(crate) without: Vec<String>,
+    /// A sentence for each other host that does not answer.
+    silent: BTreeMap<String, String>,
+    /// The hosts that have neither files nor containers of the cluster.
+    empty: BTreeSet<String>,
+    /// The folder of each host whose files are not where the steps replace them.
+    elsewhere: BTreeMap<String, String>,
+    /// A sentence for each host that has other files or secrets than this clone.
+    pub(crate) drift: BTreeMap<String, String>,
+    /// Those at whose time a new certificate would not be valid yet.
+    pub(crate) late: Vec<String>,
+    /// Why Kubernetes has not told the time of its nodes.
+    pub(crate) unknown_clock: Option<String>,
+    /// The members to whose ports this machine has no route.
+    pub(crate) unroutable: BTreeSet<String>,
+}
+
+impl Situation {
+    pub(crate) fn of(plan: &Plan, on: On, observed: &Observed, without: &[String]) -> Self {
+        let mut seen = Self {
+            states: observed.states(plan),
+            unready: observed.unready(),
+            holds: Holds::of(plan, on, observed),
+            without: without.to_vec(),
+            ..Self::default()
+        };
+        for (host, why) in observed.unknown_hosts() {
+            let who = if host == LOCAL { "Docker" } else { host };
+            seen.silent
+                .insert(host.to_owned(), format!("{who} does not answer: {why}"));
+        }
+        if let Some(Err(why)) = &observed.ready_pods {
+            seen.silent
+                .insert(String::new(), format!("Kubernetes does not answer: {why}"));
+        }
+        for (host, facts) in observed.hosts.iter().filter(|(host, _)| *host != LOCAL) {
+            if !facts.folder.is_empty() && facts.folder != Hosts::folder(plan) {
+                seen.elsewhere.insert(host.clone(), facts.folder.clone());
+            } else if facts.files.is_empty() && facts.containers.is_empty() {
+                seen.empty.insert(host.clone());
+            }
+            if facts.ahead < -BEHIND {
+                seen.late.push(host.clone());
+            }
+        }
+        seen
+    }
+
+    /// For hosts that were replaced during a rotation. Only a rollout can give them the new values, and that waits for the rotation.
+    pub(crate) fn leave_out_empty_hosts(&mut self, plan: &Plan) {
+        // A cluster that runs nowhere has no host to catch up from.
+        if !self.absent_and_present(plan).1.is_empty() {
+            self.silent.retain(|host, _| !self.empty.contains(host));
+            self.late.retain(|host| !self.empty.contains(host));
+            self.without.extend(std::mem::take(&mut self.empty));
+        }
+    }
+
+    /// Of the hosts that take part, those that are down or empty, and the others.
+    fn absent_and_present<'p>(&self, plan: &'p Plan) -> (Vec<&'p str>, Vec<&'p str>) {
+        let present = plan.members().filter(|(_, member)| self.takes_part(member));
+        let hosts = BTreeSet::from_iter(present.map(|(_, member)| member.host.as_str()));
+        hosts
+            .into_iter()
+            .partition(|host| self.silent.contains_key(*host) || self.empty.contains(*host))
+    }
+
+    pub(crate) fn takes_part(&self, member: &Member) -> bool {
+        !self.without.iter().any(|host| host == member.host.as_str())
+    }
+
+    pub(crate) fn is_stopped(&self, member: &Member) -> bool {
+        let state = self.states.get(member.name.as_str());
+        state.is_some_and(|state| !state.is_running)
+    }
+
+    pub(crate) fn problem(&self, member: &Member) -> Option<&String> {
+        self.states.get(member.name.as_str())?.problem.as_ref()
+    }
+
+    /// Refuses an unfinished procedure, silent hosts of these members, and files that a rollout has to move first.
+    pub(crate) fn must_reach(&self, plan: &Plan, members: &[&Member]) -> Result<(), Failure> {
+        Waivers::default().decide(self.holds.unfinished())?;
+        refuse(of_hosts(&self.silent, members))?;
+        if self.elsewhere.is_empty() {
+            return Ok(());
+        }
+        let (cluster, usual) = (&plan.folder, Hosts::folder(plan));
+        let hosts = self.elsewhere.iter();
+        let hosts =
+            String::from_iter(hosts.map(|(host, at)| format!("\n  {host} has them in {at}")));
+        Err(Failure::Machine(format!(
+            "nothing was changed, because the files of {cluster} are not in {usual} yet:{hosts}\n\
+             first run `cargo xtask rollout {cluster}`, which moves them"
+        )))
+    }
+
+    /// Which of these members are not healthy and, if nothing has begun yet, which have drift.
+    pub(crate) fn problems(&self, members: &[&Member], has_begun: bool) -> Vec<String> {
+        let problems = members.iter().filter_map(|Member { name, .. }| {
+            let state = self.states.get(name.as_str())?;
+            match &state.problem {
+                // The interruption has stopped it, and it is started again.
+                Some(_) if has_begun && !state.is_running => None,
+                Some(problem) => Some(problem.clone()),
+                None => (state.is_outdated && !has_begun)
+                    .then(|| format!("{name} runs with outdated files")),
+            }
+        });
+        let mut problems = BTreeSet::from_iter(problems);
+        if !has_begun {
+            problems.extend(of_hosts(&self.drift, members));
+        }
+        Vec::from_iter(problems)
+    }
+
+    /// Refuses new certificates while their readers have these problems, or a clock is behind or unknown.
+    pub(crate) fn must_take_certificates(
+        &self,
+        mut problems: Vec<String>,
+        advice: String,
+    ) -> Result<(), Failure> {
+        if !problems.is_empty() {
+            problems.push(advice);
+        }
+        problems.extend(self.late.iter().map(|who| {
+            format!(
+                "the clock of {who} is behind this machine's, so new certificates would not be \
+                 valid there yet: run `sudo timedatectl set-ntp true` on both"
+            )
+        }));
+        problems.extend(self.unknown_clock.iter().map(|why| {
+            format!(
+                "cannot tell the time of Kubernetes, where new certificates may not be valid yet: {why}; \
+                 see `kubectl -n kube-node-lease get leases`"
+            )
+        }));
+        if problems.is_empty() {
+            return Ok(());
+        }
+        Err(Failure::Machine(format!(
+            "nothing was changed, because all members with certificates \
+             must be healthy and have no drift:\n  {}",
+            problems.join("\n  ")
+        )))
+    }
+
+    /// Adds the way around hosts that are down or empty to a refusal.
+    pub(crate) fn with_way_around(&self, plan: &Plan, failure: Failure) -> Failure {
+        let (absent, others) = self.absent_and_present(plan);
+        if absent.is_empty() || others.is_empty() || !matches!(failure, Failure::Machine(_)) {
+            return failure;
+        }
+        failure.then(&skipped_hosts::way_around(&absent))
+    }
+}
+
+/// What to type if members are not as described before a rotation begins.
+pub(crate) fn see_status(plan: &Plan, on: On) -> String {
+    let (cluster, target) = (&plan.folder, on.name());
+    let advice = format!("`cargo xtask status {cluster} --on {target}` says what to type");
+    match on {
+        On::Local => advice + "; if the cluster runs on its hosts, use `--on hosts`",
+        On::Hosts | On::K3s => advice,
+    }
+}
+
+/// Refuses a rotation that would leave out all of its secrets. Each has a sentence.
+pub(crate) fn must_rotate_any(skipped: Vec<String>) -> Result<(), Failure> {
+    refuse(skipped)
+}
+
+/// Refuses a rotation of passwords while their users have these problems.
+pub(crate) fn must_be_healthy(problems: &[String], advice: &str) -> Result<(), Failure> {
+    if problems.is_empty() {
+        return Ok(());
+    }
+    Err(Failure::Machine(format!(
+        "nothing was changed, because every member that uses these secrets \
+         must be healthy and have no drift:\n  {}\n{advice}",
+        problems.join("\n  ")
+    )))
+}
+
+/// The sentences about the hosts of these members.
+fn of_hosts(sentences: &BTreeMap<String, String>, members: &[&Member]) -> Vec<String> {
+    let is_meant =
+        |host: &str| host.is_empty() || members.iter().any(|one| one.host.as_str() == host);
+    let meant = sentences.iter().filter(|(host, _)| is_meant(host));
+    meant.map(|(_, sentence)| sentence.clone()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::fixture::template::TEMPLATE;
+    use crate::observe::facts::HostFacts;
+
+    #[test]
+    fn only_a_host_that_answers_counts_as_empty() {
+        let plan = &TEMPLATE.compiled[0].plans["hosts"];
+        let left_out = |files: &[&str]| {
+            let first = HostFacts {
+                files: files
+                    .iter()
+                    .map(|file| (file.to_string(), String::new()))
+                    .collect(),
+                ..HostFacts::default()
+            };
+            let observed = Observed {
+                hosts: [
+                    ("node-1".into(), first),
+                    ("node-2".into(), HostFacts::default()),
+                ]
+                .into(),
+                silent: [("node-3".into(), "timed out".into())].into(),
+                ..Observed::default()
+            };
+            let mut seen = Situation::of(plan, On::Hosts, &observed, &[]);
+            seen.leave_out_empty_hosts(plan);
+            seen.without
+        };
+        assert_eq!(left_out(&[".env"]), ["node-2"]);
+        assert!(left_out(&[]).is_empty());
+    }
+}

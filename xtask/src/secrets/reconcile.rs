@@ -1,0 +1,479 @@
+//! Keeps the store and its copies complete: creates missing secrets, and copies them to where compose finds them.
+//!
+//! The copies show which values were deployed. A secret that products change step by step is not simply copied when its value
+//! was edited: [`rotate`](mod@super::rotate) deploys the new value.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+
+use camino::{Utf8Path, Utf8PathBuf};
+use fs_err as fs;
+use lurus_spec::Compiled;
+use lurus_spec::plan::{Platform as _, Secret};
+use lurus_spec::targets::hosts::Hosts;
+
+use super::advice::{fetch_command, stepwise_change};
+use super::declared::{by_rollout, data_secrets, declared, in_urls, stepwise};
+use super::distribute::{Differing, copy, others};
+use super::file::{parent, put, read};
+use super::migrations::{separate, still_shared};
+use super::scope::{Scope, target_of};
+use super::store::{Absent, Found, complete, ended, header, olds, parse};
+use super::value::{judge, warn_of_syntax};
+use super::{copies, logins, previous_values, provided, sealed, tls};
+use crate::repo::sync::Lock;
+use crate::repo::workspace::Workspace;
+use crate::system::outcome::Failure;
+use crate::system::terminal::{WARNING, columns, count, eprint};
+
+/// The values of a cluster's secrets, and where they are.
+pub(crate) struct Kept {
+    /// The value of every declared secret that has one, by the name of its variable.
+    pub(crate) values: BTreeMap<String, String>,
+    /// Secrets whose value is not entered yet: the variable, and where to get the value.
+    missing: BTreeMap<String, String>,
+    pub(super) store: Utf8PathBuf,
+    /// The command that takes a value, if the store is sealed.
+    set: Option<String>,
+    /// The variables of the values that are new.
+    pub(super) made: Vec<String>,
+    /// Copies that had to be written.
+    pub(super) copies: Vec<Utf8PathBuf>,
+}
+
+impl Kept {
+    /// A line for each new secret that data will depend on.
+    pub(crate) fn to_keep(&self, compiled: &Compiled) -> String {
+        let mut text = String::new();
+        for name in data_secrets(compiled).all() {
+            if self.made.contains(name) {
+                text += &format!(
+                    "{WARNING}keep a copy outside the cluster:{WARNING:#} {name} is new, \
+                     no backup has it, and it decrypts no earlier data\n"
+                );
+            }
+        }
+        text
+    }
+
+    /// The secrets that are not entered yet, where to get them and what to type; `None` if nothing is missing.
+    pub(crate) fn missing(&self, workspace: &Workspace) -> Option<String> {
+        let Self { missing, store, .. } = self;
+        if missing.is_empty() {
+            return None;
+        }
+        let lines: String = missing
+            .iter()
+            .map(|(name, from)| format!("\n  {name}\t{from}"))
+            .collect();
+        let lines = columns(&lines);
+        let enter = match &self.set {
+            Some(set) => format!("pipe each value into `{set} NAME`"),
+            None => format!(
+                "write each value into {} after `NAME=`, unchanged and without quotes",
+                workspace.shown(store)
+            ),
+        };
+        Some(format!(
+            "{} missing, which Lurus cannot generate:{lines}\n{enter}, and run the command again",
+            count(missing.len(), "third-party secret"),
+        ))
+    }
+}
+
+/// Fails with what to type if a deployed cluster may not have the values in the store yet.
+pub(crate) fn must_be_deployed(workspace: &Workspace, compiled: &Compiled) -> Result<(), Failure> {
+    let (scope, folder) = (
+        Scope::Deployed,
+        workspace.generated.join(compiled.name.as_str()),
+    );
+    let (found, _) = parse(&read(&scope.store(&folder))?.unwrap_or_default());
+    let values = found
+        .into_iter()
+        .map(|(name, (value, _))| (name, value))
+        .collect();
+    let others = others(compiled, scope, &folder, &values)?;
+    let carried = carried_out(compiled, &folder, &values)?;
+    let stepwise = stepwise(compiled).difference(&carried).cloned().collect();
+    refuse(workspace, compiled, scope, &stepwise, &others)
+}
+
+/// Fails if `secrets CLUSTER` would still add to the copy of a target, or update it.
+pub(crate) fn must_be_copied(
+    workspace: &Workspace,
+    compiled: &Compiled,
+    target: &str,
+) -> Result<(), Failure> {
+    let (scope, folder) = (
+        Scope::Deployed,
+        workspace.generated.join(compiled.name.as_str()),
+    );
+    let Some(wanted) = copies::wanted(compiled).remove(target) else {
+        return Ok(());
+    };
+    let (copy, _) = parse(&read(&folder.join(target).join(".env"))?.unwrap_or_default());
+    let (found, _) = parse(&read(&scope.store(&folder))?.unwrap_or_default());
+    let values = BTreeMap::from_iter(found.into_iter().map(|(name, (value, _))| (name, value)));
+    let held = &held(workspace, compiled, scope, Edited::Refused) | &stepwise(compiled);
+    let mut names = &BTreeSet::from_iter(wanted.others(&copy, &values).into_keys()) - &held;
+    names.extend(wanted.lacking(&copy).cloned());
+    if names.is_empty() {
+        return Ok(());
+    }
+    Err(Failure::Machine(format!(
+        "the secrets of {target} lack the current value of {}: first run `cargo xtask secrets {}`",
+        Vec::from_iter(names).join(", "),
+        compiled.name
+    )))
+}
+
+/// What becomes of edited values of secrets that products change step by step.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Edited {
+    /// If a copy has another value, and no target has the edited one yet, nothing is written.
+    Refused,
+    /// Copies keep their values.
+    Held,
+    /// They are copied.
+    Copied,
+}
+
+/// Creates the missing secrets in one store of a cluster, and updates its copies. It touches no target of the other store. The text of an
+/// error never contains a value.
+///
+/// For `local`, writes nothing if a secret was edited that needs a rotation. For other targets, [`must_be_deployed`] checks that.
+pub(crate) fn keep(
+    workspace: &Workspace,
+    compiled: &Compiled,
+    scope: Scope,
+    absent: Absent,
+) -> Result<Kept, Failure> {
+    let edited = match scope {
+        Scope::Deployed => Edited::Held,
+        Scope::Local => Edited::Refused,
+    };
+    update(workspace, compiled, scope, absent, edited)
+}
+
+/// Does the work of [`keep`].
+pub(crate) fn update(
+    workspace: &Workspace,
+    compiled: &Compiled,
+    scope: Scope,
+    absent: Absent,
+    edited: Edited,
+) -> Result<Kept, Failure> {
+    let folder = workspace.generated.join(compiled.name.as_str());
+    // Two runs at once would create two values for one secret, and `gen` replaces the whole folder.
+    let lock = Lock::exclusive(&workspace.generated)?;
+    fs::create_dir_all(&folder)?;
+    let path = scope.store(&folder);
+    // If the rename came with another person's commit, the values here are still in the folder with the old name.
+    if compiled.known_as() != compiled.name.as_str() && !path.exists() {
+        lock.bring_along(compiled.known_as(), compiled.name.as_str())?;
+    }
+    separate(compiled, &folder)?;
+    let before = read(&path)?;
+    let shown = workspace.shown(&path);
+    let secrets = declared(compiled, scope);
+    let (mut found, mut problems) = parse(before.as_deref().unwrap_or_default());
+    if scope == Scope::Local {
+        found.remove(lurus_spec::targets::local::machine::PORT_OFFSET);
+    }
+    // What only targets of the other store declare is no leftover.
+    let all = compiled.plans.values().flat_map(|plan| &plan.secrets);
+    let all: BTreeSet<String> = all
+        .map(|secret| secret.name.env_name().to_string())
+        .collect();
+    found.retain(|name, _| secrets.contains_key(name) || !all.contains(name));
+    if problems.is_empty() {
+        problems = judge(&found, &secrets, &in_urls(compiled));
+        problems.extend(super::multiline::judge(&found, compiled));
+    }
+    if !problems.is_empty() {
+        let problems = problems.join("\n  ");
+        let why = format!("{shown} cannot be used:\n  {problems}");
+        return Err(Failure::Machine(why));
+    }
+    let olds = olds(before.as_deref().unwrap_or_default());
+    if let Some((name, old)) = olds.first_key_value().filter(|_| edited != Edited::Copied) {
+        return Err(Failure::Machine(format!(
+            "the rotation of {name} is unfinished: run `{}` to resume",
+            old.command
+        )));
+    }
+    let stepwise = stepwise(compiled);
+    refuse_renamed(&found, &secrets, &stepwise, shown)?;
+    if scope == Scope::Deployed && edited != Edited::Copied {
+        refuse_new_keys(compiled, &found, shown)?;
+    }
+    for name in found.keys().filter(|name| !secrets.contains_key(*name)) {
+        eprint(&format!(
+            "{WARNING}warning:{WARNING:#} {shown} has a value for {name}, which no component declares: delete the line if nothing needs it any more\n"
+        ));
+    }
+    warn_of_syntax(&found, &secrets, shown);
+    let text = before.unwrap_or_else(|| header(&compiled.name, scope));
+    let (after, made) = complete(text, &found, &secrets, absent)?;
+    // Whoever copies everything has given up the changes that had begun.
+    let after = olds
+        .keys()
+        .fold(after, |text, name| ended(&text, name, true));
+    let values: BTreeMap<String, String> = found
+        .into_iter()
+        .map(|(name, (value, _))| (name, value))
+        .filter(|(name, value)| secrets.contains_key(name) && !value.is_empty())
+        .chain(made.clone())
+        .collect();
+    if edited == Edited::Refused {
+        let carried = match scope {
+            Scope::Deployed => carried_out(compiled, &folder, &values)?,
+            Scope::Local => BTreeSet::new(),
+        };
+        let others = others(compiled, scope, &folder, &values)?;
+        let (carried, pending) = stepwise
+            .iter()
+            .cloned()
+            .partition(|name| carried.contains(name));
+        warn_of_former(compiled, &others, &carried);
+        refuse(workspace, compiled, scope, &pending, &others)?;
+    }
+    let held = held(workspace, compiled, scope, edited);
+    if edited == Edited::Refused {
+        let others = others(compiled, scope, &folder, &values)?;
+        warn_of_former(compiled, &others, &(&held - &stepwise));
+    }
+    let after = match scope {
+        Scope::Deployed => previous_values::noted(compiled, &folder, after, |name| {
+            !held.contains(name) && !stepwise.contains(name)
+        })?,
+        Scope::Local => after,
+    };
+    fs::create_dir_all(parent(&path))?;
+    put(&path, &after)?;
+    let missing = secrets.iter().filter_map(|(name, secret)| {
+        let from = secret.given.as_ref()?.to_string();
+        (!values.contains_key(name) && !logins::is_external(compiled, secret))
+            .then(|| (name.clone(), from))
+    });
+    let missing = missing.collect();
+    let is_held = |name: &str| held.contains(name);
+    let is_wanted = |inside: &str| scope.has(inside);
+    let mut copies = copy(compiled, &folder, &values, is_wanted, is_held)?;
+    copies.extend(provided::provide(workspace, compiled, &folder, is_wanted)?);
+    copies.extend(tls::provide_for(workspace, compiled, is_wanted)?);
+    match scope {
+        Scope::Deployed => warn_of_leftovers(workspace, compiled, &folder)?,
+        Scope::Local => {
+            if let Some(why) = still_shared(workspace, compiled, &folder, &values) {
+                eprint(&format!("{WARNING}warning:{WARNING:#} {why}\n"));
+            }
+        }
+    }
+    Ok(Kept {
+        values,
+        missing,
+        store: path,
+        set: (scope == Scope::Deployed && sealed::is_sealed(workspace, compiled))
+            .then(|| format!("cargo xtask secrets set {}", compiled.name)),
+        made: made.into_keys().collect(),
+        copies,
+    })
+}
+
+/// The secrets whose copies keep their values.
+fn held(
+    workspace: &Workspace,
+    compiled: &Compiled,
+    scope: Scope,
+    edited: Edited,
+) -> BTreeSet<String> {
+    match edited {
+        Edited::Copied => BTreeSet::new(),
+        // From the copies, colleagues and `check` learn that a rotation is due.
+        Edited::Refused if scope == Scope::Deployed && sealed::is_sealed(workspace, compiled) => {
+            &BTreeSet::from_iter(declared(compiled, scope).into_keys()) - &by_rollout(compiled)
+        }
+        Edited::Refused | Edited::Held => stepwise(compiled),
+    }
+}
+
+/// Fails if the store was written by hand for a restore, and lacks a key. Lurus never writes a passphrase without the passwords.
+fn refuse_new_keys(compiled: &Compiled, found: &Found, shown: &Utf8Path) -> Result<(), Failure> {
+    let has = |name: &String| found.get(name).is_some_and(|(value, _)| !value.is_empty());
+    let data = data_secrets(compiled);
+    let mut generated = declared(compiled, Scope::Deployed);
+    generated.retain(|_, secret| secret.given.is_none());
+    let mut passwords = generated
+        .keys()
+        .filter(|name| data.all().all(|own| own != *name));
+    let keys = generated.keys().filter(|name| data.keys.contains(*name));
+    let lines = Vec::from_iter(
+        keys.filter(|name| !has(name))
+            .map(|name| format!("{name}=…")),
+    );
+    if lines.is_empty() || passwords.any(has) || !data.passphrases.iter().any(has) {
+        return Ok(());
+    }
+    Err(Failure::Machine(format!(
+        "nothing was generated: {shown} has a backup passphrase, \
+         but not the keys of the data in those backups\n\
+         write these lines into it: {}\n\
+         if there is no data yet, or a key is lost for good, \
+         `cargo xtask secrets {} --allow-danger` generates new ones",
+        lines.join(", "),
+        compiled.name
+    )))
+}
+
+/// Fails if a secret that would get a new value seems to have been renamed: the value of another secret of the same component is
+/// left over. An application may have encrypted data with it. Secrets that products change step by step are left out, because
+/// those are passwords.
+fn refuse_renamed(
+    found: &Found,
+    secrets: &BTreeMap<String, &Secret>,
+    stepwise: &BTreeSet<String>,
+    shown: &Utf8Path,
+) -> Result<(), Failure> {
+    let created = secrets.iter().filter(|(name, secret)| {
+        secret.given.is_none() && !found.contains_key(*name) && !stepwise.contains(*name)
+    });
+    let lines = created.filter_map(|(name, secret)| {
+        let component = secret.owner.as_str().to_uppercase().replace('-', "_");
+        let component = format!("{component}_");
+        let former = found.iter().filter(|(former, (value, _))| {
+            former.starts_with(&component) && !value.is_empty() && !secrets.contains_key(*former)
+        });
+        let former: Vec<String> = former.map(|(former, _)| format!("`{former}=`")).collect();
+        let former = (!former.is_empty()).then(|| former.join(" or "))?;
+        Some(format!("\n  write `{name}=` in place of {former}"))
+    });
+    let lines: String = lines.collect();
+    if lines.is_empty() {
+        return Ok(());
+    }
+    Err(Failure::Machine(format!(
+        "a secret seems to have been renamed; with a new value, nothing could read what was encrypted with the old one\nto keep the old value, edit {shown}:{lines}\nto create a new value, write `#` before the line with the old one\nthen run the command again"
+    )))
+}
+
+/// The secrets whose values some copy has already: they were changed step by step on one target, and the others keep theirs.
+/// COMPAT(0.2.0): the copy of `local` counts too, because a rotation there changed this store.
+fn carried_out(
+    compiled: &Compiled,
+    folder: &Utf8Path,
+    values: &BTreeMap<String, String>,
+) -> Result<BTreeSet<String>, Failure> {
+    let mut carried = BTreeSet::new();
+    for (inside, wanted) in copies::wanted(compiled) {
+        let (before, _) = parse(&read(&folder.join(&inside).join(".env"))?.unwrap_or_default());
+        let (after, _) = parse(&wanted.text(values));
+        let is_there = |name: &String, value: &String| {
+            let there = before.get(name);
+            there.is_some_and(|(there, _)| there == value)
+        };
+        let same = after
+            .into_iter()
+            .filter(|(name, (value, _))| is_there(name, value));
+        carried.extend(same.map(|(name, _)| name));
+    }
+    Ok(carried)
+}
+
+/// Warns about targets that still have the former value of a secret that was changed on another one.
+fn warn_of_former(compiled: &Compiled, others: &[Differing], carried: &BTreeSet<String>) {
+    let mut former: BTreeMap<&str, BTreeSet<String>> = BTreeMap::new();
+    for (inside, other) in others {
+        let names = other.keys().filter(|name| carried.contains(*name));
+        former
+            .entry(target_of(inside))
+            .or_default()
+            .extend(names.cloned());
+    }
+    for (target, names) in former.iter().filter(|(_, names)| !names.is_empty()) {
+        let names: Vec<&str> = names.iter().map(String::as_str).collect();
+        let cluster = &compiled.name;
+        let command = stepwise_change(cluster.as_str(), &names, target);
+        let names = names.join(", ");
+        eprint(&format!(
+            "{WARNING}warning:{WARNING:#} `{target}` still has the old value of {names}; if {cluster} runs there, run `{command}`\n"
+        ));
+    }
+}
+
+/// Fails if one of these copies has another value of a secret that products change step by step.
+fn refuse(
+    workspace: &Workspace,
+    compiled: &Compiled,
+    scope: Scope,
+    stepwise: &BTreeSet<String>,
+    others: &[Differing],
+) -> Result<(), Failure> {
+    let mut changed: BTreeMap<&str, &str> = BTreeMap::new();
+    for (inside, others) in others {
+        let others = others.keys().filter(|name| stepwise.contains(*name));
+        for name in others {
+            changed.entry(name).or_insert(inside);
+        }
+    }
+    if changed.is_empty() {
+        return Ok(());
+    }
+    let cluster = &compiled.name;
+    let folder = workspace.generated.join(cluster.as_str());
+    let lines = changed.iter().map(|(name, inside)| {
+        let copy = folder.join(inside).join(".env");
+        format!("\n  {name}: another value is in {}", workspace.shown(&copy))
+    });
+    let lines: String = lines.collect();
+    let names: Vec<&str> = changed.keys().copied().collect();
+    let targets: BTreeSet<&str> = changed.values().map(|inside| target_of(inside)).collect();
+    let rotate = targets
+        .iter()
+        .map(|target| format!("`{}`", stepwise_change(cluster.as_str(), &names, target)));
+    let rotate = rotate.collect::<Vec<_>>().join(" or ");
+    let store = scope.store(&folder);
+    let store = workspace.shown(&store);
+    let fetch = targets.contains(Hosts.name()).then(|| {
+        let fetch = fetch_command(cluster);
+        format!("\nif {cluster} runs on its hosts, `{fetch}` gets the values that it runs with, and keeps a backup of the others")
+    });
+    let fetch = fetch.unwrap_or_default();
+    let only = match scope {
+        Scope::Deployed => "",
+        Scope::Local => " --on local",
+    };
+    Err(Failure::Machine(format!(
+        "{store} and its copies disagree about secrets that a running cluster cannot change all at once:{lines}{fetch}\nif {store} has the values that {cluster} runs with, as when it came from a colleague, or if there is no data yet, run `cargo xtask secrets {cluster} --allow-danger{only}`; that only updates the copies in this clone\nif you edited the values to rotate them, run {rotate}\nif you edited or deleted them by mistake, put the values from the copies back into {store} and run the command again"
+    )))
+}
+
+/// Warns about secrets of hosts that no longer have members. Only the operator knows whether such a host still runs.
+fn warn_of_leftovers(
+    workspace: &Workspace,
+    compiled: &Compiled,
+    folder: &Utf8Path,
+) -> Result<(), Failure> {
+    let hosts = folder.join(Hosts.name());
+    let wanted = copies::wanted(compiled);
+    let entries = match hosts.read_dir_utf8() {
+        Ok(entries) => entries,
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
+        Err(error) => return Err(Failure::Machine(format!("{hosts}: {error}"))),
+    };
+    for entry in entries {
+        let entry = entry?;
+        let copy = entry.path().join(".env");
+        if !wanted.contains_key(&format!("{}/{}", Hosts.name(), entry.file_name())) && copy.exists()
+        {
+            eprint(&format!(
+                "{WARNING}warning:{WARNING:#} {} has secrets of a host that no longer has any services: delete the file\n",
+                workspace.shown(&copy)
+            ));
+        }
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,138 @@
+//! The working copy as items, and back.
+//!
+//! The item of a secret has its lines of `.env`, including the state of a rotation, and the value of each target that still runs with
+//! another one. So any clone can resume what another has begun.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use fs_err as fs;
+
+use super::super::backup::Backup;
+use super::super::declared::by_rollout;
+use super::super::distribute::{copy, others};
+use super::super::file::{self, files_below, put, put_bytes, remove_with_folders};
+use super::super::provided::{self, FOLDER};
+use super::super::scope::{Scope, target_of};
+use super::super::{previous_values, store, tls};
+use super::folder::{Folder, Items, create_folder};
+use super::item::{self, DEPLOYED, is_item, is_secret};
+use crate::system::outcome::Failure;
+
+fn store_text(folder: &Folder<'_>) -> Result<String, Failure> {
+    let path = Scope::Deployed.store(&folder.working());
+    let text = file::read(&path)?;
+    let text = text.unwrap_or_else(|| store::header(&folder.compiled.name, Scope::Deployed));
+    match &store::parse(&text).1[..] {
+        [] => Ok(text),
+        problems => Err(Failure::Machine(format!(
+            "{} cannot be used:\n  {}",
+            folder.workspace.shown(&path),
+            problems.join("\n  ")
+        ))),
+    }
+}
+
+pub(super) fn read(folder: &Folder<'_>) -> Result<Items, Failure> {
+    let (root, text) = (folder.working(), store_text(folder)?);
+    let by_rollout = by_rollout(folder.compiled);
+    let text = previous_values::noted(folder.compiled, &root, text, |name| {
+        by_rollout.contains(name)
+    })?;
+    let values = store::values(store::parse(&text).0);
+    let copies = others(folder.compiled, Scope::Deployed, &root, &values)?;
+    let mut items = Items::new();
+    for (name, value) in &values {
+        let mut lines = format!("{name}={value}\n{}", store::comments_of(&text, name));
+        let deployed = copies
+            .iter()
+            .filter_map(|(inside, others)| Some((target_of(inside), others.get(name)?)));
+        // A rollout must not change an item, because a pipeline could not commit that.
+        let deployed = deployed.filter(|_| !by_rollout.contains(name));
+        for (target, value) in BTreeMap::from_iter(deployed) {
+            lines += &format!("{DEPLOYED}{target}: {value}\n");
+        }
+        items.insert(name.clone(), lines.into_bytes());
+    }
+    for file in files_below(&root.join(FOLDER))? {
+        let name = format!("{FOLDER}/{file}");
+        if is_item(&name) {
+            items.insert(name.clone(), fs::read(root.join(name))?);
+        }
+    }
+    Ok(items)
+}
+
+/// Writes and removes items, and updates the copies of all targets. `before` is what [`read`] returned.
+pub(super) fn write(
+    folder: &Folder<'_>,
+    before: &Items,
+    taken: &Items,
+    removed: &BTreeSet<String>,
+) -> Result<Backup, Failure> {
+    let (workspace, compiled, root) = (folder.workspace, folder.compiled, folder.working());
+    let replaced = taken.keys().chain(removed);
+    let backup = back_up(folder, replaced.filter(|name| before.contains_key(*name)))?;
+
+    let mut text = store_text(folder)?;
+    for name in removed {
+        if is_secret(name) {
+            text = store::with_lines(&text, name, "");
+        } else {
+            remove_with_folders(&root.join(name).with_file_name(tls::NOTE))?;
+            remove_with_folders(&root.join(name))?;
+        }
+    }
+    let mut deployed: BTreeMap<&str, Vec<(String, String)>> = BTreeMap::new();
+    for (name, content) in taken {
+        if !is_secret(name) {
+            create_folder(folder, &root.join(name))?;
+            put_bytes(&root.join(name), content)?;
+            continue;
+        }
+        let mut lines = String::new();
+        for line in str::from_utf8(content)?.lines() {
+            match item::deployed(line) {
+                Some((target, value)) => {
+                    let own = deployed.entry(target).or_default();
+                    own.push((name.clone(), value.to_owned()));
+                }
+                None => lines += &format!("{line}\n"),
+            }
+        }
+        text = store::with_lines(&text, name, &lines);
+    }
+    if taken.keys().chain(removed).any(|name| is_secret(name)) {
+        fs::create_dir_all(&root)?;
+        put(&Scope::Deployed.store(&root), &text)?;
+    }
+
+    let is_deployed = |inside: &str| Scope::Deployed.has(inside);
+    for target in compiled.plans.keys().filter(|target| is_deployed(target)) {
+        let mut values = store::values(store::parse(&text).0);
+        values.extend(deployed.remove(&**target).unwrap_or_default());
+        let is_wanted = |inside: &str| target_of(inside) == *target;
+        let is_held = |name: &str| !taken.contains_key(name) && !removed.contains(name);
+        copy(compiled, &root, &values, is_wanted, is_held)?;
+    }
+    previous_values::catch_up(compiled, &root)?;
+    provided::distribute(compiled, &root)?;
+    tls::distribute(workspace, compiled)?;
+    Ok(backup)
+}
+
+/// Keeps what is about to be replaced: after a `git reset`, it may be the only copy of a rotated password.
+fn back_up<'n>(
+    folder: &Folder<'_>,
+    names: impl Iterator<Item = &'n String>,
+) -> Result<Backup, Failure> {
+    let root = folder.working();
+    let backup = Backup::of(&root);
+    let files = names.map(|name| match is_secret(name) {
+        true => Scope::Deployed.store(&root),
+        false => root.join(name),
+    });
+    for file in BTreeSet::from_iter(files) {
+        backup.copy(&file)?;
+    }
+    Ok(backup)
+}
