@@ -125,7 +125,7 @@ const SECRETS: [(&str, &str); 2] = [
 ];
 
 /// Words that name the environment.
-const WORLD: &[&str] = &[
+const ENVIRONMENT_WORDS: &[&str] = &[
     "std::env",
     "std::fs",
     "std::process",
@@ -149,17 +149,22 @@ fn no_target_names_a_product() {
 #[test]
 fn no_room_of_the_compiler_uses_a_later_one() {
     let folder = Path::new("../lurus-spec/src");
-    let place = |room: &str| ROOMS.iter().position(|known| *known == room);
+    let place = |layer: &str| ROOMS.iter().position(|known| *known == layer);
     let mut arrows = 0;
     for file in sources(folder) {
         let path = file.strip_prefix(folder).expect("it is below the folder");
-        let shown = path.display().to_string();
-        let room = shown.split(['/', '.']).next().expect("a path has a part");
-        if ["lib", "migrations", "fixture", "report"].contains(&room) || shown.contains("tests") {
+        let display_path = path.display().to_string();
+        let layer = display_path
+            .split(['/', '.'])
+            .next()
+            .expect("a path has a part");
+        if ["lib", "migrations", "fixture", "report"].contains(&layer)
+            || display_path.contains("tests")
+        {
             continue;
         }
         let own =
-            place(room).unwrap_or_else(|| panic!("{room} is not in ROOMS: say where it stands"));
+            place(layer).unwrap_or_else(|| panic!("{layer} is not in ROOMS: say where it stands"));
         let text = fs::read_to_string(&file).expect("a source is UTF-8");
         let mut parts = text.split("#[cfg(test)]\nmod tests {");
         let program = parts.next().unwrap_or_default();
@@ -172,7 +177,7 @@ fn no_room_of_the_compiler_uses_a_later_one() {
                 };
                 assert!(
                     other <= own,
-                    "{shown}: {room} comes before {}, and uses it: {line}",
+                    "{display_path}: {layer} comes before {}, and uses it: {line}",
                     ROOMS[other]
                 );
                 arrows += 1;
@@ -447,12 +452,12 @@ fn the_modules_of_secrets_import_in_one_direction() {
         let mut arrows = 0;
         for file in sources(&folder) {
             let path = file.strip_prefix(&folder).expect("it is below the folder");
-            let shown = path.display().to_string();
-            if shown.contains("tests") {
+            let display_path = path.display().to_string();
+            if display_path.contains("tests") {
                 continue;
             }
-            let own = shown.split(['/', '.']).next().and_then(place);
-            assert!(own.is_some(), "{parent}/{shown} is not in SECRETS");
+            let own = display_path.split(['/', '.']).next().and_then(place);
+            assert!(own.is_some(), "{parent}/{display_path} is not in SECRETS");
             let text = fs::read_to_string(&file).expect("a source is UTF-8");
             let program = text.split("mod tests {").next().unwrap_or_default();
             let up = "super::".repeat(path.components().count());
@@ -462,7 +467,7 @@ fn the_modules_of_secrets_import_in_one_direction() {
                 let other = path.split("::").next().and_then(place);
                 assert!(
                     other.is_some() && other <= own,
-                    "{parent}/{shown} uses {path}"
+                    "{parent}/{display_path} uses {path}"
                 );
                 arrows += 1;
             }
@@ -479,12 +484,15 @@ fn products_use_only_the_front_modules_of_others() {
         |path: &str| folder.join(path).is_dir() || folder.join(path).with_extension("rs").is_file();
     let mut uses = 0;
     for file in sources(folder) {
-        let shown = file.strip_prefix(folder).expect("it is below the folder");
-        let shown = shown.display().to_string();
-        let mut parts = shown.split(['/', '.']);
+        let display_path = file.strip_prefix(folder).expect("it is below the folder");
+        let display_path = display_path.display().to_string();
+        let mut parts = display_path.split(['/', '.']);
         let (own, part) = (parts.next().unwrap_or_default(), parts.next());
         let part = format!("{own}/{}", part.unwrap_or_default());
-        if !shown.ends_with(".rs") || shown.contains("tests") || shown == "mod.rs" {
+        if !display_path.ends_with(".rs")
+            || display_path.contains("tests")
+            || display_path == "mod.rs"
+        {
             continue;
         }
         let text = fs::read_to_string(&file).expect("a source is UTF-8");
@@ -493,8 +501,8 @@ fn products_use_only_the_front_modules_of_others() {
         for other in program.split("include_str!(").skip(1) {
             let path = other.split('"').nth(1).unwrap_or_default();
             let above = path.matches("../").count();
-            let own_folder = above == 0 || above < shown.matches('/').count();
-            assert!(own_folder, "{shown} reads {path}");
+            let own_folder = above == 0 || above < display_path.matches('/').count();
+            assert!(own_folder, "{display_path} reads {path}");
         }
         for path in used(program, "crate::product::") {
             let (other, inside) = path.split_once("::").unwrap_or((&path, ""));
@@ -507,13 +515,13 @@ fn products_use_only_the_front_modules_of_others() {
             if other != own {
                 assert!(
                     !is_module(&inside),
-                    "{shown} uses the insides of {other}: {path}"
+                    "{display_path} uses the insides of {other}: {path}"
                 );
                 uses += 1;
             } else if inside != part && !part.ends_with("/mod") && is_family(&folder.join(own)) {
                 assert!(
                     is_module(&inside),
-                    "{shown} uses its own front module: {path}"
+                    "{display_path} uses its own front module: {path}"
                 );
             }
         }
@@ -576,7 +584,9 @@ fn the_compiler_names_nothing_of_the_world() {
         "lurus-spec/yaml/src",
     ] {
         let found = search(folder, |text| {
-            let found = WORLD.iter().filter(|word| text.contains(**word));
+            let found = ENVIRONMENT_WORDS
+                .iter()
+                .filter(|word| text.contains(**word));
             found.map(ToString::to_string).collect()
         });
         none("the world is named", &found);
@@ -666,10 +676,10 @@ fn search(folder: &str, find: impl Fn(&str) -> Vec<String>) -> Vec<String> {
     let mut found = Vec::new();
     for file in files {
         let text = fs::read_to_string(&file).expect("a source is UTF-8");
-        let shown = file.strip_prefix(root).expect("it is below the root");
+        let display_path = file.strip_prefix(root).expect("it is below the root");
         for (number, line) in (1..).zip(text.lines()) {
             let told = find(line).into_iter();
-            found.extend(told.map(|what| format!("{}:{number}: {what}", shown.display())));
+            found.extend(told.map(|what| format!("{}:{number}: {what}", display_path.display())));
         }
     }
     found

@@ -53,7 +53,7 @@ struct ComponentOption {
     cost: OptionCost,
     needs: Option<TargetFeature>,
     /// Whether the option also works on platforms that provide the component's function.
-    entrusted: bool,
+    platform_compatible: bool,
     /// The help of the finding that refuses a second value; `None` if the last one wins.
     once: Option<String>,
     /// The setter's call, or the argument of `new`, as an author types it; the manual finds one where it is not said.
@@ -69,7 +69,7 @@ struct ComponentOption {
 /// How often an option may be set, which the field's type says.
 enum Arity {
     /// `Option<Setting<T>>`: at most one value; what holds without one.
-    Optional { default: Unset },
+    Optional { default: OptionDefault },
     /// `Vec<Setting<T>>`: one value per call of the setter; what holds without one.
     Each { default: String },
     /// `Setting<T>`: an argument of the constructor.
@@ -77,17 +77,17 @@ enum Arity {
 }
 
 /// The default of an option.
-enum Unset {
+enum OptionDefault {
     /// A value of the option's type, as it is written.
     Value(String),
     /// Words for the manual: it follows from the rest, or is absent.
-    Words(String),
+    Description(String),
 }
 
-impl Unset {
+impl OptionDefault {
     fn as_str(&self) -> &str {
         match self {
-            Self::Value(text) | Self::Words(text) => text,
+            Self::Value(text) | Self::Description(text) => text,
         }
     }
 }

@@ -16,8 +16,8 @@ use syn::{Block, Expr, Ident, ItemFn, PatIdent, Stmt, parse_quote};
 
 use syntax::{binding, constructed_type, error, is_add, mentions, root, variable};
 
-/// `lacks_std` says that the crate of the function cannot name `std`.
-pub(crate) fn check(arguments: &TokenStream, item: TokenStream, lacks_std: bool) -> TokenStream {
+/// `is_no_std` says that the crate of the function cannot name `std`.
+pub(crate) fn check(arguments: &TokenStream, item: TokenStream, is_no_std: bool) -> TokenStream {
     let mut output = TokenStream::new();
     if !arguments.is_empty() {
         let error = syn::Error::new_spanned(arguments, "`description` takes no arguments");
@@ -26,7 +26,7 @@ pub(crate) fn check(arguments: &TokenStream, item: TokenStream, lacks_std: bool)
     match syn::parse2::<ItemFn>(item.clone()) {
         Ok(mut function) => {
             let mut scope = Scope {
-                lacks_std,
+                is_no_std,
                 ..Scope::default()
             };
             scope.visit_item_fn_mut(&mut function);
@@ -45,21 +45,22 @@ pub(crate) fn check(arguments: &TokenStream, item: TokenStream, lacks_std: bool)
 /// The variables at one place of the function.
 #[derive(Clone, Default)]
 struct Scope {
-    declared: BTreeMap<Ident, Holds>,
+    declared: BTreeMap<Ident, VariableKind>,
     /// Those that a later `cluster.add` defines.
     added_later: BTreeSet<Ident>,
-    lacks_std: bool,
+    is_no_std: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Holds {
+enum VariableKind {
     AddedComponent,
     Other,
 }
 
 impl VisitMut for Scope {
     fn visit_pat_ident_mut(&mut self, pattern: &mut PatIdent) {
-        self.declared.insert(pattern.ident.clone(), Holds::Other);
+        self.declared
+            .insert(pattern.ident.clone(), VariableKind::Other);
         visit_mut::visit_pat_ident_mut(self, pattern);
     }
 
@@ -86,7 +87,7 @@ impl VisitMut for Scope {
         if let Some(name) = added_as(statement)
             && let Stmt::Local(local) = statement
         {
-            self.declared.insert(name, Holds::AddedComponent);
+            self.declared.insert(name, VariableKind::AddedComponent);
             local.attrs.push(parse_quote!(#[allow(unused_variables)]));
         }
         if let Stmt::Expr(call, Some(_)) = statement {
@@ -127,7 +128,7 @@ impl Scope {
             &*target
         };
         if let Some(name) = variable(named)
-            && self.declared.get(name) == Some(&Holds::AddedComponent)
+            && self.declared.get(name) == Some(&VariableKind::AddedComponent)
         {
             let message = format!("a route leads to a port of a component: write `{name}.http()`");
             *target = error(&*target, &message);
@@ -140,7 +141,7 @@ impl Scope {
             && let Expr::Path(function) = &*call.func
             && let [first, _, ..] = &Vec::from_iter(&function.path.segments)[..]
             && first.ident == "std"
-            && self.lacks_std
+            && self.is_no_std
         {
             let message = "a description has no `std`, so that it gives the same files on every machine: \
                            write the value here, use `include_str!(…)` for a file, or `cluster.secret(…)` for a password";
@@ -164,7 +165,7 @@ impl Scope {
     fn check_set_after_add(&self, statement: &mut Expr) {
         if let Expr::MethodCall(call) = &*statement
             && let Some(name) = variable(root(statement))
-            && self.declared.get(name) == Some(&Holds::AddedComponent)
+            && self.declared.get(name) == Some(&VariableKind::AddedComponent)
             // A team's own method on a reference may change its arguments.
             && !mentions(statement, "cluster")
             && !mentions(statement, "mut")

@@ -178,11 +178,11 @@ pub fn manual(_: TokenStream, item: TokenStream) -> TokenStream {
 /// network or an image. If a method of your own has such a name, pass its string in a variable.
 #[proc_macro_attribute]
 pub fn description(arguments: TokenStream, item: TokenStream) -> TokenStream {
-    description::check(&arguments.into(), item.into(), lacks_std()).into()
+    description::check(&arguments.into(), item.into(), is_no_std()).into()
 }
 
 /// Whether the file that calls a macro is the root of a crate without `std`. No token shows that.
-fn lacks_std() -> bool {
+fn is_no_std() -> bool {
     let file = proc_macro::Span::call_site().local_file();
     let text = file.and_then(|file| std::fs::read_to_string(file).ok());
     text.is_some_and(|text| text.contains("\n#![no_std]") && !text.contains("extern crate std"))

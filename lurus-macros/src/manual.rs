@@ -70,7 +70,7 @@ struct Block {
 struct Function {
     attributes: Vec<Attribute>,
     name: Ident,
-    taken: Taken,
+    receiver: Receiver,
     arguments: Vec<(Ident, Type)>,
     /// Whether authors call it: it is public and current, and returns one of [`LISTED`] or changes its value in place.
     is_listed: bool,
@@ -80,7 +80,7 @@ struct Function {
 const LISTED: [&str; 5] = ["Self", "Value", "EndpointRef", "ServiceRef", "SqlEndpoint"];
 
 /// `#[deprecated]` or `#[doc(hidden)]`.
-fn hides(attribute: &Attribute) -> bool {
+fn is_hidden(attribute: &Attribute) -> bool {
     let list = attribute.meta.require_list();
     attribute.path().is_ident("deprecated")
         || list.is_ok_and(|list| list.path.is_ident("doc") && list.tokens.to_string() == "hidden")
@@ -88,11 +88,11 @@ fn hides(attribute: &Attribute) -> bool {
 
 /// How a function takes its value.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Taken {
+enum Receiver {
     /// It makes a new one.
     New,
     /// `self` or `&self`
-    Whole,
+    ByValue,
     /// `&mut self`
     InPlace,
 }
@@ -125,8 +125,8 @@ impl Parse for Function {
         input.parse::<Token![fn]>()?;
         let name = input.call(Ident::parse_any)?;
         input.parse::<Generics>()?;
-        let taken: Group = input.parse()?;
-        let (taken, arguments) = taken_by.parse2(taken.stream())?;
+        let receiver: Group = input.parse()?;
+        let (receiver, arguments) = parse_receiver.parse2(receiver.stream())?;
         let output = match input.parse::<Option<Token![->]>>()? {
             Some(_) => Some(input.parse::<Type>()?),
             None => None,
@@ -137,13 +137,13 @@ impl Parse for Function {
         }
         input.parse::<Group>()?;
         let is_listed = matches!(visibility, Visibility::Public(_))
-            && !attributes.iter().any(hides)
-            && (taken == Taken::InPlace
+            && !attributes.iter().any(is_hidden)
+            && (receiver == Receiver::InPlace
                 || output.is_some_and(|output| LISTED.contains(&readable(&output).as_str())));
         Ok(Self {
             attributes,
             name,
-            taken,
+            receiver,
             arguments,
             is_listed,
         })
@@ -151,8 +151,8 @@ impl Parse for Function {
 }
 
 /// How a function takes `self`, and what else it takes.
-fn taken_by(input: ParseStream<'_>) -> syn::Result<(Taken, Vec<(Ident, Type)>)> {
-    let mut taken = Taken::New;
+fn parse_receiver(input: ParseStream<'_>) -> syn::Result<(Receiver, Vec<(Ident, Type)>)> {
+    let mut taken = Receiver::New;
     let mut arguments = Vec::new();
     while !input.is_empty() {
         let borrowed = input.parse::<Option<Token![&]>>()?;
@@ -160,8 +160,8 @@ fn taken_by(input: ParseStream<'_>) -> syn::Result<(Taken, Vec<(Ident, Type)>)> 
         let name = input.call(Ident::parse_any)?;
         if name == "self" {
             taken = match borrowed.and(changed) {
-                Some(_) => Taken::InPlace,
-                None => Taken::Whole,
+                Some(_) => Receiver::InPlace,
+                None => Receiver::ByValue,
             };
         } else {
             input.parse::<Token![:]>()?;
@@ -176,21 +176,21 @@ impl Function {
     /// `Stream::new(name: StreamName)` of a constructor, `.replicas(replicas: u32)` of a setter, and `cluster.omit(…)` of one that
     /// cannot be called on a new value.
     fn call(&self, ty: &str) -> String {
-        let before = match self.taken {
-            Taken::New => format!("{ty}::"),
-            Taken::Whole => ".".to_owned(),
-            Taken::InPlace => format!("{}.", ty.to_lowercase()),
+        let before = match self.receiver {
+            Receiver::New => format!("{ty}::"),
+            Receiver::ByValue => ".".to_owned(),
+            Receiver::InPlace => format!("{}.", ty.to_lowercase()),
         };
         let arguments = self.arguments.iter();
         let arguments: Vec<String> = arguments
-            .map(|(name, ty)| format!("{name}: {}", taken(ty)))
+            .map(|(name, ty)| format!("{name}: {}", input_type(ty)))
             .collect();
         format!("{before}{}({})", self.name, arguments.join(", "))
     }
 }
 
 /// What an author hands in: the `T` of `impl Into<Input<T>>`.
-fn taken(ty: &Type) -> String {
+fn input_type(ty: &Type) -> String {
     let Type::ImplTrait(bounds) = ty else {
         return readable(ty);
     };

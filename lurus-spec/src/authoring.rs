@@ -12,17 +12,17 @@ pub use std::vec;
 pub use std::vec::Vec;
 
 pub use crate::component::monitoring::{
-    Alert, Asked, Catalogue, Dashboard, DrawnQuery, Metrics, Observed, Observer, Panel, PanelView,
-    Proof, Recording, RuleGroup, Severity, Unit, WrittenGroup, WrittenRules, exporter_resources,
-    exporters,
+    Alert, AlertTest, CustomQuery, CustomRuleGroup, CustomRules, Dashboard, MetricCatalog, Metrics,
+    Observer, ObserverTarget, Panel, PanelView, ProbeTarget, RecordingRule, RuleGroup, Severity,
+    Unit, exporter_resources, exporters,
 };
 pub use crate::component::{
-    Account, Call, ChangedDefault, Check, Cluster, Component, Copied, Copier, Data, Declaration,
-    Declarations, Edge, EdgeOptions, Endpoint, EndpointRef, Files, Front, Group, GroupMember,
-    GroupPort, HandedOn, Leftover, Login, Lowering, Means, More, Need, Own, Part, Peer, Promise,
-    Quorum, Reach, Reached, Right, Rule, SecretDeclaration, Served, ServedName, Site, Speaks,
-    Survival, Transport, Value, View, Whereabouts, manual, place, place_beside, place_by_host,
-    place_task,
+    Account, ChangedDefault, Check, Cluster, Component, Copied, Copier, Data, Declaration,
+    Declarations, Edge, EdgeOptions, Endpoint, EndpointRef, Files, ForwardedRoute, Front, Group,
+    GroupMember, GroupPort, Leftover, Login, Lowering, Means, Need, OutboundConnection, Own, Part,
+    Peer, Privilege, Promise, Quorum, Reach, ResolvedEndpoint, Rule, ScaleOut, SecretDeclaration,
+    ServedBy, ServedName, Site, Speaks, Survival, Transport, Value, View, Whereabouts, manual,
+    place, place_by_host, place_sidecars, place_task,
 };
 pub use crate::guarantees::Fact;
 pub use crate::literal::{
@@ -36,15 +36,16 @@ pub use crate::model::{
     Setting, Settings, TargetFeature, Upgrade, VersionStep,
 };
 pub use crate::plan::{
-    About, Access, Act, Ask, Body, Build, ClientAccess, Comparison, ConfigDir, ConfigFile, Console,
-    Container, Content, Cost, CpuFeatures, Declared, Draining, Election, Encrypted, Floating, Flow,
-    Gate, Handshake, Health, HostDir, HostFile, HostPath, HostService, Ingress, Instruction,
-    Joining, KernelSetting, KeyCost, Kind, Lookup, Member, MemberPort, MemberSteps, Membership,
-    MembershipContract, Migration, MigrationGuard, MostMembers, Order, Outside, Piece, Plan,
-    PlatformService, PortName, Probe, Procedure, ProcedureKind, Provided, Remembered, Remote,
-    Resizing, Resources, Role, RoleHolder, Rotation, RotationStep, Runs, Schedule, Scrape, Secret,
-    Serves, SharedVolume, Spelling, Steps, Stop, Symbol, Text, Tls, Transfer, Volume, Workload,
-    checked, runbook,
+    Access, Ask, Body, Build, ClientAccess, ConfigDir, ConfigFile, Console, Container, Content,
+    Cost, CpuFeatures, DeclaredGroup, Draining, DriftCheck, Election, EncryptionState,
+    ExternalClients, ExternalServer, FloatingIp, Flow, Gate, Handshake, Health, HostDir, HostFile,
+    HostPath, HostService, Ingress, Instruction, JoinMethod, KernelSetting, KeyCost, Kind, Member,
+    MemberAction, MemberCommand, MemberPort, MemberSteps, Membership, MembershipContract,
+    Migration, MigrationGuard, OutputLookup, Piece, Plan, PlatformService, PortName, Probe,
+    Procedure, ProcedureKind, ProvidedFiles, ResizeLimit, Resizing, Resources, Role, RoleHolder,
+    Rotation, RotationStep, Schedule, Scrape, ScrapeSubject, Secret, SecretEncoding,
+    ServerCertificate, SharedVolume, Steps, Stop, StoredPeers, Symbol, TaskRuns, Text, Tls,
+    Transfer, Volume, Workload, checked, runbook,
 };
 pub use crate::report::{Code, Diagnostic, Origin, Report};
 pub use crate::template;

@@ -111,23 +111,23 @@ impl FileTree {
     /// # Errors
     /// The path is taken, is a folder of a file that is already here, or has such a file as a folder. The tree is unchanged then.
     pub fn insert(&mut self, path: TreePath, file: File) -> Result<(), TreeError> {
-        self.room_for(&path)?;
+        self.check_vacant(&path)?;
         self.files.insert(path, file);
         Ok(())
     }
 
     /// Adds a file whose path is made of checked names, and taken by no other.
-    pub(crate) fn put(&mut self, path: impl Into<String>, file: File) {
+    pub(crate) fn add(&mut self, path: impl Into<String>, file: File) {
         TreePath::checked(path.into())
             .and_then(|path| self.insert(path, file))
             .expect("generated files have paths, and no two have the same");
     }
 
     /// Adds a file that several parts of the tree share, unless it is there.
-    pub(crate) fn put_once(&mut self, path: impl Into<String>, file: File) {
+    pub(crate) fn add_once(&mut self, path: impl Into<String>, file: File) {
         let path = path.into();
         if !self.files.contains_key(path.as_str()) {
-            self.put(path, file);
+            self.add(path, file);
         }
     }
 
@@ -141,7 +141,7 @@ impl FileTree {
                 );
                 known.impact.workloads.extend(file.impact.workloads);
             }
-            None => self.put(path, file),
+            None => self.add(path, file),
         }
     }
 
@@ -156,9 +156,9 @@ impl FileTree {
             .map(|(path, file)| (prefix.join(&path), file))
             .collect();
         // An empty folder has room for the whole tree.
-        if self.room_for(prefix).is_err() {
+        if self.check_vacant(prefix).is_err() {
             for (path, _) in &mounted {
-                self.room_for(path)?;
+                self.check_vacant(path)?;
             }
         }
         self.files.extend(mounted);
@@ -179,7 +179,7 @@ impl FileTree {
         FileTree { files }
     }
 
-    fn room_for(&self, path: &TreePath) -> Result<(), TreeError> {
+    fn check_vacant(&self, path: &TreePath) -> Result<(), TreeError> {
         if self.files.contains_key(path) {
             return Err(TreeError::Duplicate(path.clone()));
         }

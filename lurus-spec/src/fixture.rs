@@ -42,7 +42,7 @@ pub(crate) const APP: NetworkRef = NetworkRef::new("app");
 /// A plaintext cluster without components.
 #[track_caller]
 pub(crate) fn cluster() -> Cluster {
-    on_one_engine(Cluster::new("test", inventory()).network(DATA))
+    on_single_host(Cluster::new("test", inventory()).network(DATA))
         .trusts(APP)
         .trusts(DATA)
         .encryption(Encryption::Off)
@@ -51,7 +51,7 @@ pub(crate) fn cluster() -> Cluster {
 /// A cluster without components, on six hosts.
 #[track_caller]
 pub(crate) fn cluster_of_six() -> Cluster {
-    on_one_engine(Cluster::new("test", six()).network(DATA))
+    on_single_host(Cluster::new("test", six()).network(DATA))
         .trusts(APP)
         .trusts(DATA)
         .encryption(Encryption::Off)
@@ -72,7 +72,7 @@ pub(crate) fn in_state(cluster: Cluster, state: Encryption) -> Cluster {
 
 /// A cluster that does without several hosts where there is one.
 #[track_caller]
-pub(crate) fn on_one_engine(mut cluster: Cluster) -> Cluster {
+pub(crate) fn on_single_host(mut cluster: Cluster) -> Cluster {
     cluster.omit(TargetFeature::Hosts, "local");
     cluster
 }
@@ -176,7 +176,7 @@ impl Component for Web {
         let group = Group {
             ready: Some(Probe {
                 port: "http".into(),
-                asks: Ask::Http("/readyz".to_owned()),
+                check: Ask::Http("/readyz".to_owned()),
             }),
             ..Group::new(meta.name.value.clone(), members)
         };
@@ -284,7 +284,7 @@ pub(crate) fn file(cluster: &Cluster, path: &str) -> String {
 }
 
 /// Every page of the book of a cluster without findings, in English.
-pub(crate) fn book(cluster: &Cluster) -> String {
+pub(crate) fn runbook_text(cluster: &Cluster) -> String {
     let compiled = compile(cluster).expect("a cluster without errors");
     let pages = compiled.tree.iter();
     let pages = pages

@@ -20,7 +20,7 @@ pub enum Block {
     /// A picture beside the page.
     Picture {
         /// The alternative text.
-        says: Markdown,
+        alt: Markdown,
         /// Its file.
         file: &'static str,
     },
@@ -61,7 +61,7 @@ pub fn print(blocks: &[Block]) -> String {
 pub(crate) fn print_densely(blocks: &[Block]) -> String {
     let mut out = String::new();
     for (index, block) in blocks.iter().enumerate() {
-        if index > 0 && is_apart(&blocks[index - 1], block) {
+        if index > 0 && needs_blank_line(&blocks[index - 1], block) {
             out.push('\n');
         }
         print_block(&mut out, block);
@@ -70,7 +70,7 @@ pub(crate) fn print_densely(blocks: &[Block]) -> String {
 }
 
 /// Whether two blocks need an empty line between them.
-fn is_apart(before: &Block, after: &Block) -> bool {
+fn needs_blank_line(before: &Block, after: &Block) -> bool {
     match before {
         Block::Comment(_) => false,
         Block::Heading(..) => matches!(after, Block::Heading(..)),
@@ -102,7 +102,7 @@ fn print_block(out: &mut String, block: &Block) {
         Block::Heading(level, text) => writeln!(out, "{} {text}", "#".repeat(*level)),
         Block::Anchor(name) => writeln!(out, "<a id=\"{name}\"></a>"),
         Block::Paragraph(text) => writeln!(out, "{text}"),
-        Block::Picture { says, file } => writeln!(out, "![{says}]({file})"),
+        Block::Picture { alt, file } => writeln!(out, "![{alt}]({file})"),
         Block::Table(head, rows) => {
             print_row(out, head);
             print_row(out, &vec![Markdown("---".to_owned()); head.len()]);
@@ -173,8 +173,8 @@ fn print_code(out: &mut String, language: &str, text: &str) -> fmt::Result {
 }
 
 /// The fence around code: more backticks than any run of them inside the code.
-fn fence(code: &str, least: usize) -> String {
-    let mut fence = "`".repeat(least);
+fn fence(code: &str, min: usize) -> String {
+    let mut fence = "`".repeat(min);
     while code.contains(&fence) {
         fence.push('`');
     }
@@ -194,7 +194,7 @@ impl Markdown {
     }
 
     /// Text that is Markdown already: a phrase of this book, or a procedure of a component.
-    pub fn written(text: impl fmt::Display) -> Self {
+    pub fn raw(text: impl fmt::Display) -> Self {
         Self(text.to_string())
     }
 
@@ -278,9 +278,9 @@ mod tests {
             Block::Comment("a -- b".to_owned()),
             Block::Heading(2, cell("Title")),
             Block::Anchor("here".to_owned()),
-            Block::Paragraph(Markdown::written("See `it`.")),
+            Block::Paragraph(Markdown::raw("See `it`.")),
             Block::Picture {
-                says: cell("all"),
+                alt: cell("all"),
                 file: "topology.svg",
             },
             Block::Table(

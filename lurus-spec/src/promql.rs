@@ -24,7 +24,7 @@ pub struct Query {
     /// The selected series, in the order of the text.
     pub selectors: Vec<Selector>,
     /// The type of its value.
-    pub gives: Kind,
+    pub value_type: Kind,
     /// The parts that not every release of the server understands.
     pub features: Vec<Feature>,
 }
@@ -46,14 +46,14 @@ pub struct Feature {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Kind {
     /// One number, as `time()` is.
-    Number,
+    Scalar,
     /// A text in quotes.
     Text,
     /// A value of each series, as `up` is.
     #[default]
-    Series,
+    InstantVector,
     /// All values of each series over a span of time, as `up[5m]` is.
-    Span,
+    RangeVector,
 }
 
 /// Series that an expression selects.
@@ -75,7 +75,7 @@ pub struct Matcher {
     /// The label.
     pub label: String,
     /// How it is compared.
-    pub compares: Compare,
+    pub compares: MatchOp,
     /// The value to compare with.
     pub value: String,
     /// Where the label stands.
@@ -86,7 +86,7 @@ pub struct Matcher {
 
 /// How a label is compared.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Compare {
+pub enum MatchOp {
     /// `=`
     Equal,
     /// `!=`
@@ -99,11 +99,11 @@ pub enum Compare {
 
 /// An error in an expression.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Mistake {
+pub struct ParseError {
     /// Where, in bytes from its beginning.
     pub at: usize,
     /// The problem, in lower case: the message follows the expression as its own sentence.
-    pub why: String,
+    pub reason: String,
 }
 
 /// Reads an expression.
@@ -121,16 +121,16 @@ pub struct Mistake {
 ///
 /// # Errors
 /// The first place that is not valid PromQL.
-pub fn read(expression: &str) -> Result<Query, Mistake> {
-    let mut reader = Reader::new(expression);
+pub fn read(expression: &str) -> Result<Query, ParseError> {
+    let mut reader = Parser::new(expression);
     let whole = reader.expression(0)?;
     match reader.peek() {
         None => Ok(Query {
             selectors: reader.selectors,
-            gives: whole.kind,
+            value_type: whole.kind,
             features: reader.features,
         }),
-        Some(')') => Err(mistake(reader.at, "`)` closes nothing")),
+        Some(')') => Err(error(reader.at, "`)` closes nothing")),
         Some(_) => Err(reader.between()),
     }
 }
@@ -138,11 +138,11 @@ pub fn read(expression: &str) -> Result<Query, Mistake> {
 /// A call of each function with all its arguments, and then one of each experiment, for whoever compares the tables with a server.
 pub fn calls() -> impl Iterator<Item = String> {
     let functions = keywords::FUNCTIONS.iter().map(|function| {
-        let takes = function.takes.iter().map(|kind| match kind {
-            Kind::Number => "1",
+        let takes = function.parameters.iter().map(|kind| match kind {
+            Kind::Scalar => "1",
             Kind::Text => "\"a\"",
-            Kind::Series => "up",
-            Kind::Span => "up[5m]",
+            Kind::InstantVector => "up",
+            Kind::RangeVector => "up[5m]",
         });
         format!(
             "{}({})",
@@ -157,7 +157,7 @@ pub fn calls() -> impl Iterator<Item = String> {
     )
 }
 
-struct Reader<'a> {
+struct Parser<'a> {
     text: &'a str,
     at: usize,
     /// How many expressions are being read, one inside the other.
@@ -168,7 +168,7 @@ struct Reader<'a> {
 
 /// A part of an expression, as the surrounding expression sees it.
 #[derive(Clone, Copy)]
-struct Part {
+struct Operand {
     at: usize,
     kind: Kind,
     form: Form,
@@ -185,7 +185,7 @@ enum Form {
     Other,
 }
 
-impl<'a> Reader<'a> {
+impl<'a> Parser<'a> {
     fn new(text: &'a str) -> Self {
         Self {
             text,
@@ -207,7 +207,7 @@ impl<'a> Reader<'a> {
     }
 }
 
-impl Part {
+impl Operand {
     /// A part that has no suffixes of its own.
     fn new(at: usize, kind: Kind) -> Self {
         let form = Form::Other;
@@ -215,10 +215,10 @@ impl Part {
     }
 }
 
-fn mistake(at: usize, why: impl Into<String>) -> Mistake {
-    Mistake {
+fn error(at: usize, why: impl Into<String>) -> ParseError {
+    ParseError {
         at,
-        why: why.into(),
+        reason: why.into(),
     }
 }
 
@@ -227,7 +227,7 @@ impl Selector {
     pub fn series(&self) -> Option<&str> {
         let mut matchers = self.matchers.iter();
         let named = matchers
-            .find(|matcher| matcher.label == "__name__" && matcher.compares == Compare::Equal);
+            .find(|matcher| matcher.label == "__name__" && matcher.compares == MatchOp::Equal);
         let name = self.name.as_deref();
         name.or(named.map(|matcher| matcher.value.as_str()))
     }

@@ -91,7 +91,7 @@ pub struct Record {
     is_incomplete: bool,
     /// The values of the inventory that belong to no host, network or image.
     inventory: Vec<Leaf>,
-    said: BTreeMap<(Subject, String), Vec<Said>>,
+    values: BTreeMap<(Subject, String), Vec<RecordedValue>>,
     /// The supported image upgrades; empty for a record that was read from a file.
     upgrades: Vec<&'static Upgrade>,
     /// The values that apply where options are not set on which data depends; empty for a record that was read from a file.
@@ -125,7 +125,7 @@ pub enum Subject {
 
 /// A value with further details; a record that was read from a file has none.
 #[derive(Clone, Debug, Default)]
-struct Said {
+struct RecordedValue {
     value: String,
     /// Empty if the value says it all. These are in the file too.
     leaves: Vec<Leaf>,
@@ -189,7 +189,7 @@ impl Record {
             without_connection_files,
             connection_files,
             omitted,
-            kept,
+            retained_components,
             monitors,
             accepted,
             // It follows from `disposable`.
@@ -203,7 +203,7 @@ impl Record {
             requirements,
             // Commands set this, and no description.
             is_variant: _,
-            held,
+            pinned,
             components,
             // A description with refused values is not compiled.
             refused: _,
@@ -215,17 +215,17 @@ impl Record {
             changed_defaults: changed_defaults::of_cluster(cluster),
             ..Self::default()
         };
-        record.say_all(FORMERLY, formerly);
+        record.record_all(FORMERLY, formerly);
         // Setting the default explicitly does not change the running cluster.
         let prefix = prefix.iter().filter(|set| set.value != Prefix::Lurus);
-        record.say_all("prefix", prefix);
-        record.say_all("book", languages);
-        record.say_all("network", network);
-        record.say_all("trusts", trusted);
-        for (component, members) in held {
+        record.record_all("prefix", prefix);
+        record.record_all("book", languages);
+        record.record_all("network", network);
+        record.record_all("trusts", trusted);
+        for (component, members) in pinned {
             for (member, host) in members {
                 let subject = Subject::Component(component.to_string());
-                record.say(
+                record.record(
                     subject,
                     &pinned_members::option(member),
                     host.name().to_owned(),
@@ -233,19 +233,19 @@ impl Record {
                 );
             }
         }
-        record.say_all("trusts_public", trusts_public);
-        record.say_all("journal", journal);
-        record.say_all("may_be_lost", may_be_lost);
-        record.say_all("storage_class", storage_class);
-        record.say_all("without_tls", without_tls);
-        record.say_all("operators", operators);
-        record.say_all("target", targets);
-        record.say_all("without_target", without_targets);
-        record.say_all("connection_files", connection_files);
+        record.record_all("trusts_public", trusts_public);
+        record.record_all("journal", journal);
+        record.record_all("may_be_lost", may_be_lost);
+        record.record_all("storage_class", storage_class);
+        record.record_all("without_tls", without_tls);
+        record.record_all("operators", operators);
+        record.record_all("target", targets);
+        record.record_all("without_target", without_targets);
+        record.record_all("connection_files", connection_files);
         let mut say_nested =
             |option: &str, value: String, origin: &Origin, add: &dyn Fn(&mut Leaves)| {
-                let said = record.say(Subject::Cluster, option, value, Some(origin.clone()));
-                said.detail(option, add);
+                let declared = record.record(Subject::Cluster, option, value, Some(origin.clone()));
+                declared.detail(option, add);
             };
         for Setting { value, origin } in logins {
             say_nested("registry_login", value.to_string(), origin, &|leaves| {
@@ -284,7 +284,7 @@ impl Record {
             }
         }
         let mut say = |option: &str, value: String, origin: &Origin| {
-            record.say(Subject::Cluster, option, value, Some(origin.clone()));
+            record.record(Subject::Cluster, option, value, Some(origin.clone()));
         };
         for Setting { value, origin } in secrets {
             if !given.contains_key(value) {
@@ -322,26 +322,30 @@ impl Record {
                 Omitted::Component(name) => (Subject::Component(name.to_string()), on.to_string()),
                 Omitted::TargetFeature(ability) => (Subject::Cluster, format!("{ability} on {on}")),
             };
-            record.say(subject, "omit", value, Some(target.origin.clone()));
+            record.record(subject, "omit", value, Some(target.origin.clone()));
         }
-        for (component, target) in kept {
+        for (component, target) in retained_components {
             let subject = Subject::Component(component.to_string());
             let origin = Some(target.origin.clone());
-            record.say(subject, "keep", target.value.to_string(), origin);
+            record.record(subject, "keep", target.value.to_string(), origin);
         }
-        record.say_inventory(inventory);
+        record.record_inventory(inventory);
         for component in components {
             let name = &component.meta().name;
             let subject = Subject::Component(name.value.to_string());
             let kind = component.kind().to_owned();
-            record.say(subject.clone(), "", kind, Some(name.origin.clone()));
+            record.record(subject.clone(), "", kind, Some(name.origin.clone()));
             for accepted in &component.meta().accepted {
                 let origin = Some(accepted.origin.clone());
-                record.say(subject.clone(), "accept", accepted.to_string(), origin);
+                record.record(subject.clone(), "accept", accepted.to_string(), origin);
             }
             if let Some(state) = cluster.encryption_at(&name.value) {
-                let said = cluster.encryption_said(&name.value);
-                record.say_encryption(subject.clone(), state, said.map(|said| said.origin.clone()));
+                let declared = cluster.explicit_encryption(&name.value);
+                record.record_encryption(
+                    subject.clone(),
+                    state,
+                    declared.map(|declared| declared.origin.clone()),
+                );
             }
             if let Some(store) = images::Store::of(&**component) {
                 record.stores.insert(subject.clone(), store);
@@ -374,7 +378,7 @@ impl Record {
                 let shape = shapes.next();
                 let mut options = manual.all_options();
                 let option = options.find(|option| option.name == set.option);
-                let mut said = Said {
+                let mut declared = RecordedValue {
                     value: set.value,
                     leaves: Vec::new(),
                     is_item: shape.map_or(LISTS.contains(&set.option), |shape| shape.is_item),
@@ -383,40 +387,41 @@ impl Record {
                     cost_when_new: option.map_or(Some(set.cost), OptionDoc::cost_when_new),
                 };
                 if let Some(nested) = shape.and_then(|shape| shape.nested) {
-                    said.detail(set.option, &|leaves| nested.leaves(leaves));
+                    declared.detail(set.option, &|leaves| nested.leaves(leaves));
                 }
                 let key = (subject.clone(), set.option.to_owned());
-                record.said.entry(key).or_default().push(said);
+                record.values.entry(key).or_default().push(declared);
             }
         }
         record
     }
 
     /// Records every value of an option of the cluster.
-    fn say_all<'s, T: fmt::Display + 's>(
+    fn record_all<'s, T: fmt::Display + 's>(
         &mut self,
         option: &str,
         values: impl IntoIterator<Item = &'s Setting<T>>,
     ) {
         for Setting { value, origin } in values {
             let value = value.to_string();
-            self.say(Subject::Cluster, option, value, Some(origin.clone()));
+            self.record(Subject::Cluster, option, value, Some(origin.clone()));
         }
     }
 
     /// The default has a line too, because earlier records mean plaintext by its absence.
-    fn say_encryption(&mut self, store: Subject, state: Encryption, origin: Option<Origin>) {
-        let said = Said {
+    fn record_encryption(&mut self, store: Subject, state: Encryption, origin: Option<Origin>) {
+        let declared = RecordedValue {
             value: state.to_string(),
             origin,
             cost: Some(OptionCost::Procedure),
             cost_when_new: Some(OptionCost::Procedure),
-            ..Said::default()
+            ..RecordedValue::default()
         };
-        self.said.insert((store, ENCRYPTION.to_owned()), vec![said]);
+        self.values
+            .insert((store, ENCRYPTION.to_owned()), vec![declared]);
     }
 
-    fn say_inventory(&mut self, inventory: &Inventory) {
+    fn record_inventory(&mut self, inventory: &Inventory) {
         self.inventory = Leaves::collect("", &|leaves| {
             let hosts = inventory.hosts().iter().map(|host| host.name.as_str());
             let networks = inventory
@@ -455,29 +460,29 @@ impl Record {
             } = network;
             let subject = || Subject::Network(name.to_string());
             let cidr = cidr.to_string();
-            self.say(subject(), "", cidr, Some(cidr_origin.clone()));
+            self.record(subject(), "", cidr, Some(cidr_origin.clone()));
             for range in routed {
                 let origin = Some(cidr_origin.clone());
-                self.say(subject(), "routed", range.to_string(), origin);
+                self.record(subject(), "routed", range.to_string(), origin);
             }
             if let Some(Setting { value, origin }) = inventory.local_range(name) {
-                self.say(subject(), "local", value.to_string(), Some(origin.clone()));
+                self.record(subject(), "local", value.to_string(), Some(origin.clone()));
             }
             if let Some(gateway) = network.router() {
                 let origin = Some(gateway_origin.clone());
-                self.say(subject(), "gateway", gateway.to_string(), origin);
+                self.record(subject(), "gateway", gateway.to_string(), origin);
             }
         }
         for host in inventory.hosts() {
-            self.say_host(host);
+            self.record_host(host);
         }
         for pin in inventory.images() {
             let subject = Subject::Image(pin.name.to_string());
-            self.say(subject, "", pin.image.to_string(), Some(pin.origin.clone()));
+            self.record(subject, "", pin.image.to_string(), Some(pin.origin.clone()));
         }
     }
 
-    fn say_host(&mut self, host: &Host) {
+    fn record_host(&mut self, host: &Host) {
         let Host {
             name,
             addresses,
@@ -502,20 +507,20 @@ impl Record {
             origin: _,
         } = host;
         let subject = Subject::Host(name.to_string());
-        let said = self.say(
+        let declared = self.record(
             subject.clone(),
             "cores",
             cores.to_string(),
             Some(cores_origin.clone()),
         );
         if let Some(instance) = instance {
-            said.detail("", &|leaves| {
+            declared.detail("", &|leaves| {
                 leaves.value("cores", cores);
                 leaves.value("instance", instance);
             });
         }
         let mut say = |option: &str, value: String, origin: &Origin| {
-            self.say(subject.clone(), option, value, Some(origin.clone()));
+            self.record(subject.clone(), option, value, Some(origin.clone()));
         };
         for address in addresses {
             let value = moved::print_address(address.ip, address.network.as_ref());
@@ -546,19 +551,19 @@ impl Record {
         }
     }
 
-    fn say(
+    fn record(
         &mut self,
         subject: Subject,
         option: &str,
         value: String,
         origin: Option<Origin>,
-    ) -> &mut Said {
-        let all = self.said.entry((subject, option.to_owned())).or_default();
-        all.push(Said {
+    ) -> &mut RecordedValue {
+        let all = self.values.entry((subject, option.to_owned())).or_default();
+        all.push(RecordedValue {
             value,
             is_item: LISTS.contains(&option),
             origin,
-            ..Said::default()
+            ..RecordedValue::default()
         });
         all.last_mut().expect("it was just added")
     }
@@ -601,13 +606,13 @@ impl Record {
             if let Ok(value) = serde_json::from_str(value) {
                 let stored = next();
                 let option = current_name(record.kind(&subject), &stored);
-                let said = record.say(subject, option, value, None);
+                let declared = record.record(subject, option, value, None);
                 while let Some(line) = lines.next_if(|line| line.starts_with(OF_SETTING)) {
-                    said.leaves.extend(leaves::read(OF_SETTING, line));
+                    declared.leaves.extend(leaves::read(OF_SETTING, line));
                 }
             }
         }
-        if record.version.is_none() && !record.said.is_empty() {
+        if record.version.is_none() && !record.values.is_empty() {
             record.version = Some(UNVERSIONED.to_owned());
             record.is_incomplete = true;
         }
@@ -621,13 +626,13 @@ impl Record {
 
     /// The subject of a setting.
     pub fn subjects(&self) -> impl Iterator<Item = &Subject> {
-        self.said.keys().map(|(subject, _)| subject)
+        self.values.keys().map(|(subject, _)| subject)
     }
 
     /// The cluster's name on its hosts, if it differs from its current name.
     pub fn known_as(&self) -> Option<&str> {
-        let said = self.said.get(&(Subject::Cluster, FORMERLY.to_owned()))?;
-        said.first().map(|said| said.value.as_str())
+        let declared = self.values.get(&(Subject::Cluster, FORMERLY.to_owned()))?;
+        declared.first().map(|declared| declared.value.as_str())
     }
 
     /// The settings that differ in `new`, by subject. For a component, host or network that was added or removed, only
@@ -637,21 +642,22 @@ impl Record {
         let mut changes = self.new_names(&renamed, new);
         let old = self.with_hosts(&renamed, new);
         let none = Vec::new();
-        let keys: BTreeSet<_> = old.said.keys().chain(new.said.keys()).collect();
+        let keys: BTreeSet<_> = old.values.keys().chain(new.values.keys()).collect();
         for key in keys {
             let (subject, option) = key;
-            let is_detail = !option.is_empty() && old.knows(subject) != new.knows(subject);
+            let is_detail =
+                !option.is_empty() && old.has_subject(subject) != new.has_subject(subject);
             if is_detail || new.unused.contains(subject) {
                 continue;
             }
-            let all_before = old.said.get(key).unwrap_or(&none);
-            let all_after = new.said.get(key).unwrap_or(&none);
+            let all_before = old.values.get(key).unwrap_or(&none);
+            let all_after = new.values.get(key).unwrap_or(&none);
             let option = option.as_str();
             let leftover = new.leftovers.get(key);
             let default = new.defaults.get(key).copied();
-            let value = |said: Option<&Said>| {
-                let said = said.map(|said| said.value.as_str());
-                said.or(default).map(str::to_owned)
+            let value = |declared: Option<&RecordedValue>| {
+                let declared = declared.map(|declared| declared.value.as_str());
+                declared.or(default).map(str::to_owned)
             };
             let may_replace = leftover.is_none_or(|leftover| leftover.has_data);
             for (before, after) in leftover::pairs(all_before, all_after, may_replace) {
@@ -667,14 +673,14 @@ impl Record {
                     let Subject::Image(name) = subject else {
                         return None;
                     };
-                    new.too_far(name, &before.value, &after.value)
+                    new.forbidden_upgrade(name, &before.value, &after.value)
                 });
                 let left = leftover.zip(before);
                 let left = left.and_then(|(left, before)| left.of(before, after, all_after));
                 // Only things with data are paired with one of another name.
                 let loses_data = both.is_some() && left.is_some();
                 let priced = new.costs.get(subject).and_then(|costs| {
-                    let values = [before, after].map(|said| Some(said?.value.as_str()));
+                    let values = [before, after].map(|declared| Some(declared?.value.as_str()));
                     costs(option, values[0], values[1])
                 });
                 let is_in_data = default.is_some() && priced.is_none();
@@ -684,13 +690,13 @@ impl Record {
                     option: option.to_owned(),
                     before: value(before),
                     after: value(after),
-                    origin: after.and_then(|said| said.origin.clone()),
+                    origin: after.and_then(|declared| declared.origin.clone()),
                     cost: match is_danger {
                         true => Some(OptionCost::DataDanger),
                         false if priced.is_some() => priced.map(|priced| priced.cost),
-                        false => after.and_then(|said| match before {
-                            Some(_) => said.cost,
-                            None => said.cost_when_new,
+                        false => after.and_then(|declared| match before {
+                            Some(_) => declared.cost,
+                            None => declared.cost_when_new,
                         }),
                     },
                     instead: too_far
@@ -703,14 +709,14 @@ impl Record {
         }
         changes.extend(old.default_changes(new));
         old.mark_other_images(new, &mut changes);
-        new.mark_without_way_back(&mut changes);
+        new.mark_irreversible(&mut changes);
         new.mark_dropped_versions(&mut changes);
         changes
     }
 
     /// Whether the record has a subject. The cluster is always there.
-    fn knows(&self, subject: &Subject) -> bool {
-        let mut from = self.said.range((subject.clone(), String::new())..);
+    fn has_subject(&self, subject: &Subject) -> bool {
+        let mut from = self.values.range((subject.clone(), String::new())..);
         let first = from.next();
         subject == &Subject::Cluster || first.is_some_and(|((first, _), _)| first == subject)
     }
@@ -726,13 +732,16 @@ fn upgrades(cluster: &Cluster) -> impl Iterator<Item = &'static Upgrade> {
 }
 
 /// The values that the others lack, as often as they lack them.
-fn missing<'a>(these: &'a [Said], others: &[Said]) -> Vec<&'a Said> {
-    let mut others: Vec<&str> = others.iter().map(|said| said.value.as_str()).collect();
+fn missing<'a>(these: &'a [RecordedValue], others: &[RecordedValue]) -> Vec<&'a RecordedValue> {
+    let mut others: Vec<&str> = others
+        .iter()
+        .map(|declared| declared.value.as_str())
+        .collect();
     let mut missing = Vec::new();
-    for said in these {
-        match others.iter().position(|other| *other == said.value) {
+    for declared in these {
+        match others.iter().position(|other| *other == declared.value) {
             Some(same) => drop(others.swap_remove(same)),
-            None => missing.push(said),
+            None => missing.push(declared),
         }
     }
     missing
@@ -749,11 +758,11 @@ impl fmt::Display for Record {
             writeln!(f)?;
             leaves::write(f, OF_INVENTORY, std::slice::from_ref(leaf))?;
         }
-        let stored = self.said.iter().map(|((subject, option), said)| {
-            ((subject, stored_name(self.kind(subject), option)), said)
+        let stored = self.values.iter().map(|((subject, option), declared)| {
+            ((subject, stored_name(self.kind(subject), option)), declared)
         });
         let mut last = None;
-        for ((subject, option), said) in BTreeMap::from_iter(stored) {
+        for ((subject, option), declared) in BTreeMap::from_iter(stored) {
             if last.replace(subject) != Some(subject) {
                 writeln!(f, "\n# {subject}")?;
             }
@@ -766,10 +775,10 @@ impl fmt::Display for Record {
             };
             let words = [word, name, option].into_iter();
             let words: Vec<&str> = words.filter(|word| !word.is_empty()).collect();
-            for said in said {
-                let value = Node::str(said.value.as_str()).to_json();
+            for declared in declared {
+                let value = Node::str(declared.value.as_str()).to_json();
                 write!(f, "{} = {value}", words.join(" "))?;
-                leaves::write(f, OF_SETTING, &said.leaves)?;
+                leaves::write(f, OF_SETTING, &declared.leaves)?;
             }
         }
         Ok(())
@@ -779,7 +788,7 @@ impl fmt::Display for Record {
 /// `redis max_memory 768MiB → 1GiB`
 impl Change {
     /// The change with these subjects in place of its own: `billing, log on: app-4 added`.
-    pub fn said_of(&self, subjects: &str) -> String {
+    pub fn display_for(&self, subjects: &str) -> String {
         let mut text = subjects.to_owned();
         if !self.option.is_empty() {
             text += &format!(" {}", self.option);
@@ -830,7 +839,7 @@ fn list_difference(before: &str, after: &str) -> Option<String> {
 
 impl fmt::Display for Change {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.said_of(&self.subject.to_string()))
+        f.write_str(&self.display_for(&self.subject.to_string()))
     }
 }
 

@@ -99,7 +99,7 @@ pub fn check_against<T: Serialize>(template: &str, example: &T) -> Vec<String> {
         .into_iter()
         .filter_map(|expression| {
             let mistake = match &expression.reads {
-                Ok(path) => mistake_in(&example, path)?,
+                Ok(path) => missing_field(&example, path)?,
                 Err(mistake) => mistake.clone(),
             };
             Some(format!(
@@ -158,7 +158,7 @@ pub(crate) fn expressions(template: &str) -> Vec<Expression> {
 }
 
 /// The first step of the path that the example does not have.
-fn mistake_in(example: &Value, path: &[PathStep]) -> Option<String> {
+fn missing_field(example: &Value, path: &[PathStep]) -> Option<String> {
     let mut here = vec![example];
     for (done, step) in path.iter().enumerate() {
         let place = || match &path[..done] {

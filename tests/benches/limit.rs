@@ -42,12 +42,12 @@ fn main() {
         return println!("{} {memory}", elapsed.as_secs_f64());
     }
     for hosts in [10, 100, 1_000, 10_000] {
-        against_plain(hosts);
+        compare_to_baseline(hosts);
     }
     growth();
 }
 
-fn against_plain(hosts: u32) {
+fn compare_to_baseline(hosts: u32) {
     let cluster = agents(hosts as usize);
     let files = known(&compiled(&cluster));
     let (plain, compiler) = medians(|| printed(&files), || compiled(&cluster));

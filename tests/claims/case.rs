@@ -31,7 +31,7 @@ pub(super) fn case(layout: &Layout) -> Value {
     let cluster = describe(layout, &claims);
     let hosts = cluster.inventory.hosts().iter().map(|host| {
         let addresses = host.addresses.iter();
-        let addresses = addresses.map(|own| (own.network.to_string(), own.ip.to_string()));
+        let addresses = addresses.map(|item| (item.network.to_string(), item.ip.to_string()));
         let zone = host.zone.as_ref().map(ToString::to_string);
         let addresses = Vec::from_iter(addresses);
         (
@@ -54,7 +54,7 @@ pub(super) fn case(layout: &Layout) -> Value {
         "hosts": BTreeMap::from_iter(hosts),
         "claims": claims,
         "errors": errors,
-        "guarantees": compiled.as_ref().map(|own| crate::compiled::read(own, "t/guarantees.txt")),
+        "guarantees": compiled.as_ref().map(|item| crate::compiled::read(item, "t/guarantees.txt")),
         "files": compiled.as_ref().map(files),
     })
 }

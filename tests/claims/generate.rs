@@ -41,7 +41,7 @@ pub(super) fn layout(seed: u64) -> String {
     draw.proxies(proxies);
     if draw.percent(20) {
         let servers = draw.voters();
-        draw.put_hosts("consul", &servers);
+        draw.set_hosts("consul", &servers);
     }
     if draw.percent(35) {
         draw.api(&web);
@@ -51,7 +51,7 @@ pub(super) fn layout(seed: u64) -> String {
     }
     if draw.percent(20) {
         let hosts = draw.instances();
-        draw.put_hosts("prometheus", &hosts);
+        draw.set_hosts("prometheus", &hosts);
     }
     if draw.percent(30) {
         draw.second_claim();
@@ -112,7 +112,7 @@ impl Draw {
             ]),
             false => "",
         };
-        self.put(key, format!("{loss}{time}"));
+        self.set(key, format!("{loss}{time}"));
     }
 
     /// It may leave a store out, with or without the components that wait for it.
@@ -127,13 +127,13 @@ impl Draw {
             if self.percent(50) {
                 spared.extend(self.present(CLIENTS));
             }
-            self.put("spares", spared.join(","));
+            self.set("spares", spared.join(","));
         }
     }
 
     fn service(&mut self) -> Hosts {
         let web = self.instances();
-        self.put_hosts("web", &web);
+        self.set_hosts("web", &web);
         self.maybe(20, "replicas", &[2]);
         self.flag(85, "ready");
         web
@@ -145,17 +145,17 @@ impl Draw {
         } else {
             &[2, 3, 3, 3, 4, 5]
         };
-        let members = self.place(sizes);
+        let members = self.random_hosts(sizes);
         let etcd = match self.percent(40) && members.len() % 2 == 1 {
             true => members.clone(),
             false => self.voters(),
         };
-        self.put_hosts("pg", &members);
-        self.put_hosts("etcd", &etcd);
+        self.set_hosts("pg", &members);
+        self.set_hosts("etcd", &etcd);
         if self.percent(20) {
             let (workers, standbys) = (self.one(&[1, 2, 3]), self.one(&[1, 1, 2]));
-            self.put("citus", workers);
-            self.put("standbys", standbys);
+            self.set("citus", workers);
+            self.set("standbys", standbys);
         } else {
             self.flag(15, "patroni3");
         }
@@ -163,14 +163,14 @@ impl Draw {
         self.maybe(10, "election", &["500ms", "2s"]);
         self.flag(30, "reads");
         if self.percent(35) {
-            let host = self.place(&[1]);
-            self.put_hosts("backups", &host);
+            let host = self.random_hosts(&[1]);
+            self.set_hosts("backups", &host);
             self.except.push("backups");
         }
         let mut clients = web.clone();
         if self.percent(45) {
-            clients = self.beside(web, &members);
-            self.put_hosts("pool", &clients);
+            clients = self.proxy_hosts(web, &members);
+            self.set_hosts("pool", &clients);
         }
         Proxy {
             name: "proxy",
@@ -182,10 +182,10 @@ impl Draw {
     /// On one host, it is an optional cache.
     fn redis(&mut self, web: &Hosts) -> Option<Proxy> {
         let servers = match self.percent(25) {
-            true => self.place(&[1, 1, 4, 6]),
+            true => self.random_hosts(&[1, 1, 4, 6]),
             false => self.voters(),
         };
-        self.put_hosts("redis", &servers);
+        self.set_hosts("redis", &servers);
         if servers.len() == 1 {
             self.except.push("redis");
             return None;
@@ -199,8 +199,8 @@ impl Draw {
     }
 
     fn redis_cluster(&mut self) {
-        let hosts = self.place(&[3, 5, 6, 6, 9, 10]);
-        self.put_hosts("rc", &hosts);
+        let hosts = self.random_hosts(&[3, 5, 6, 6, 9, 10]);
+        self.set_hosts("rc", &hosts);
         self.maybe(40, "shards", &[4, 5]);
         self.maybe(if self.is_large { 90 } else { 20 }, "copies", &[2]);
         self.maybe(15, "nodetimeout", &["2s", "15s"]);
@@ -208,7 +208,7 @@ impl Draw {
 
     fn nats(&mut self, web: &Hosts) -> Option<Proxy> {
         let servers = self.voters();
-        self.put_hosts("nats", &servers);
+        self.set_hosts("nats", &servers);
         let replicas = if self.is_large {
             [5, 5, 5, 5, 3]
         } else {
@@ -238,14 +238,14 @@ impl Draw {
                     taken_over.clone()
                 }
             };
-            self.put_hosts(name, &hosts);
+            self.set_hosts(name, &hosts);
         }
         for proxy in proxies {
-            let mut hosts = self.beside(&proxy.clients, &proxy.servers);
+            let mut hosts = self.proxy_hosts(&proxy.clients, &proxy.servers);
             if hosts.iter().any(|host| !taken_over.contains(host)) {
                 hosts.retain(|host| !taken_over.contains(host));
             }
-            self.put_hosts(proxy.name, &hosts);
+            self.set_hosts(proxy.name, &hosts);
         }
     }
 
@@ -254,11 +254,11 @@ impl Draw {
             true => web.clone(),
             false => self.instances(),
         };
-        self.put_hosts("api", &api);
+        self.set_hosts("api", &api);
         self.flag(15, "optional");
         if self.percent(35) {
-            let hosts = self.beside(web, &api);
-            self.put_hosts("aproxy", &hosts);
+            let hosts = self.proxy_hosts(web, &api);
+            self.set_hosts("aproxy", &hosts);
         }
     }
 
@@ -267,30 +267,30 @@ impl Draw {
         self.flag(15, "sticky");
         if self.percent(15) {
             // With a domain name, it has to be alone.
-            let caddy = self.place(&[1]);
-            self.put_hosts("caddy", &caddy);
+            let caddy = self.random_hosts(&[1]);
+            self.set_hosts("caddy", &caddy);
             if self.percent(70) {
                 self.except.push("caddy");
             }
             return;
         }
         if self.percent(50) {
-            let caddy = self.beside(web, web);
-            self.put_hosts("caddy", &caddy);
+            let caddy = self.proxy_hosts(web, web);
+            self.set_hosts("caddy", &caddy);
             if self.percent(30) {
                 return;
             }
         }
-        let nginx = self.beside(web, web);
-        self.put_hosts("nginx", &nginx);
+        let nginx = self.proxy_hosts(web, web);
+        self.set_hosts("nginx", &nginx);
         if self.percent(60) {
-            let vip = self.beside(&nginx, &nginx);
-            self.put_hosts("vip", &vip);
+            let vip = self.proxy_hosts(&nginx, &nginx);
+            self.set_hosts("vip", &vip);
         }
     }
 
     /// Some hosts. Mostly they are spread over the zones, as a careful author would do.
-    fn place(&mut self, sizes: &[usize]) -> Hosts {
+    fn random_hosts(&mut self, sizes: &[usize]) -> Hosts {
         let mut hosts = Hosts::from_iter(0..self.zones.len());
         self.rng.shuffle(&mut hosts);
         if self.percent(80) {
@@ -307,7 +307,7 @@ impl Draw {
     }
 
     fn voters(&mut self) -> Hosts {
-        self.place(if self.is_large {
+        self.random_hosts(if self.is_large {
             &[5, 5, 5, 7]
         } else {
             &[3, 3, 3, 5]
@@ -315,7 +315,7 @@ impl Draw {
     }
 
     fn instances(&mut self) -> Hosts {
-        self.place(if self.is_large {
+        self.random_hosts(if self.is_large {
             &[3, 3, 4, 5]
         } else {
             &[2, 2, 3, 3, 4]
@@ -323,7 +323,7 @@ impl Draw {
     }
 
     /// The hosts of a proxy: those of its clients, all, those of its servers, or any.
-    fn beside(&mut self, clients: &Hosts, servers: &Hosts) -> Hosts {
+    fn proxy_hosts(&mut self, clients: &Hosts, servers: &Hosts) -> Hosts {
         match self.rng.u8(..10) {
             0..7 => clients.clone(),
             7 => (0..self.zones.len()).collect(),
@@ -349,17 +349,17 @@ impl Draw {
     fn maybe(&mut self, chance: u8, key: &str, values: &[impl Display + Copy]) {
         if self.percent(chance) {
             let value = self.one(values);
-            self.put(key, value);
+            self.set(key, value);
         }
     }
 
-    fn put(&mut self, key: &str, value: impl Display) {
+    fn set(&mut self, key: &str, value: impl Display) {
         self.words.push(format!("{key}={value}"));
     }
 
-    fn put_hosts(&mut self, component: &str, hosts: &Hosts) {
+    fn set_hosts(&mut self, component: &str, hosts: &Hosts) {
         let numbers = Vec::from_iter(hosts.iter().map(usize::to_string));
-        self.put(component, numbers.join(","));
+        self.set(component, numbers.join(","));
     }
 
     fn present(&self, components: &[&'static str]) -> Vec<&'static str> {
@@ -373,7 +373,7 @@ impl Draw {
 
     fn line(mut self) -> String {
         if !self.except.is_empty() {
-            self.put("except", self.except.join(","));
+            self.set("except", self.except.join(","));
         }
         self.words.join(" ")
     }

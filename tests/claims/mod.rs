@@ -15,18 +15,18 @@ use layout::Layout;
 #[ignore = "needs Python with PyYAML; .ci/run has them"]
 fn accepted_claims_hold_and_refused_ones_do_not() {
     if let Ok(line) = std::env::var("CLAIM_LAYOUT") {
-        return judged("judge.py", [line]);
+        return validate_with("judge.py", [line]);
     }
     let seeds = std::env::var("CLAIM_SEEDS").map_or(300, |seeds| seeds.parse().expect("a number"));
     let known = causes().map(|(_, line)| line.to_owned());
-    judged("judge.py", known.chain((1..=seeds).map(generate::layout)));
+    validate_with("judge.py", known.chain((1..=seeds).map(generate::layout)));
 }
 
 #[test]
 #[ignore = "needs Python with PyYAML; .ci/run has them"]
 fn the_reader_notices_spoiled_files() {
     let known = causes().map(|(_, line)| line.to_owned());
-    judged("spoil.py", known.chain((1..=100).map(generate::layout)));
+    validate_with("spoil.py", known.chain((1..=100).map(generate::layout)));
 }
 
 #[test]
@@ -57,7 +57,7 @@ fn causes() -> impl Iterator<Item = (&'static str, &'static str)> {
 }
 
 /// Gives a script of this folder one line of JSON for each layout.
-fn judged(script: &str, lines: impl IntoIterator<Item = String>) {
+fn validate_with(script: &str, lines: impl IntoIterator<Item = String>) {
     let mut python = Command::new("python3")
         .args(["-B", &format!("claims/{script}")])
         .stdin(Stdio::piped())

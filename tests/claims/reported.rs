@@ -60,7 +60,7 @@ fn findings(cluster: &Cluster) -> Vec<String> {
 }
 
 #[track_caller]
-fn is_fine(cluster: &Cluster) {
+fn assert_valid(cluster: &Cluster) {
     assert_eq!(findings(cluster), [""; 0]);
 }
 
@@ -108,12 +108,12 @@ fn a_proxy_on_the_database_hosts_misses_the_time() {
     };
     let advice = "L0418: `web` needs an instance of `haproxy` on app-1 and app-2: add app-1 and app-2 at the end of the `.on(…)` of `haproxy`";
     finds(&with(within("30s"), &DATABASE), &format!("Error {advice}"));
-    is_fine(&with(within("30s"), &[PG_1, PG_2, PG_3, APP_1, APP_2]));
+    assert_valid(&with(within("30s"), &[PG_1, PG_2, PG_3, APP_1, APP_2]));
 
     let mut untimed = with(empty().survives(Loss::of(1).hosts()), &DATABASE);
     finds(&untimed, &format!("Warning {advice}"));
     untimed.accept("L0418", "libpq reads the list");
-    is_fine(&untimed);
+    assert_valid(&untimed);
 
     // The database itself keeps the time, but not for every client.
     let others = Loss::of(1).hosts().except(&Service::named("web"));
@@ -159,7 +159,7 @@ fn a_service_on_other_hosts_needs_a_load_balancer() {
     let advice = "L0418: `web` needs an instance of `api` on app-3: add app-3 at the end of the `.on(…)` of `api`; or add `.balances(&api, \"http\", 8001)`";
     finds(&with(empty(), false), &format!("Warning {advice}"));
     finds(&with(within("30s"), false), &format!("Error {advice}"));
-    is_fine(&with(within("14s"), true));
+    assert_valid(&with(within("14s"), true));
     finds(
         &with(within("10s"), true),
         "Error L0240: `haproxy` cannot fail over within 10s: claim `\"14s\"`",
@@ -174,7 +174,7 @@ fn a_client_uses_the_proxy_on_its_own_host_whatever_its_name() {
         cluster.add(HaProxy::new(other).on([MON_1, MON_2]).nats(&events, 4223));
         cluster.add(HaProxy::new("proxy").on([APP_1, APP_2]).nats(&events, 4223));
         cluster.add(web(&[APP_1, APP_2]).env("NATS_URL", events.url()));
-        is_fine(&cluster);
+        assert_valid(&cluster);
         let url = variable(&compiled(&cluster), APP_2, "NATS_URL");
         assert!(
             url.ends_with(&format!("@{}:4223", address(APP_2))) && !url.contains(','),
@@ -197,7 +197,7 @@ fn the_hosts_of_one_client_may_have_different_proxies() {
             .env("CA", cache.ca_file())
             .env("PASSWORD", cache.password()),
     );
-    is_fine(&cluster);
+    assert_valid(&cluster);
     let compiled = compiled(&cluster);
     for (host, port) in [(APP_1, "6380"), (APP_2, "6381")] {
         assert_eq!(
@@ -227,7 +227,7 @@ fn a_client_of_consul_gets_the_agent_on_its_own_host() {
         cluster
     };
     for hosts in [APP, [APP_1, NATS_2, APP_3]] {
-        is_fine(&with(&hosts));
+        assert_valid(&with(&hosts));
         let compiled = compiled(&with(&hosts));
         for host in hosts {
             assert_eq!(
@@ -257,12 +257,12 @@ fn promotion_follows_the_mode_of_replication() {
         &with(empty(), two_and_one()),
         "Error L0204: losing zone a stops `pg`: spread enough members to know the last commit: move `pg-2` to a host in zone c",
     );
-    is_fine(&with(empty(), two_and_one().on(DATABASE)));
-    is_fine(&with(empty(), two_and_one().synchronous(false)));
+    assert_valid(&with(empty(), two_and_one().on(DATABASE)));
+    assert_valid(&with(empty(), two_and_one().synchronous(false)));
 
     let two_and_two = || Patroni::new("pg").on([PG_1, PG_2, REDIS_1, REDIS_2]);
-    is_fine(&with(empty(), two_and_two()));
-    is_fine(&with(empty(), two_and_two().synchronous_strict(true)));
+    assert_valid(&with(empty(), two_and_two()));
+    assert_valid(&with(empty(), two_and_two().synchronous_strict(true)));
     let mut pins = images();
     pins.retain(|pin| pin.name != name!("patroni"));
     pins.push(ImagePin::new(
@@ -273,7 +273,7 @@ fn promotion_follows_the_mode_of_replication() {
         &with(with_images(pins.clone()), two_and_two()),
         "Error L0204: losing zone a stops `pg`: keep 3 of the 4 members, each in a zone of its own",
     );
-    is_fine(&with(with_images(pins), two_and_two().on(DATABASE)));
+    assert_valid(&with(with_images(pins), two_and_two().on(DATABASE)));
 }
 
 #[test]
@@ -284,7 +284,7 @@ fn a_rolling_restart_needs_no_promotion() {
     let conditions = &compiled.plans["hosts"].conditions;
     let of_pg = conditions.iter().filter(|it| it.component == name!("pg"));
     // The primary and one standby, however many members a failover would need.
-    assert_eq!(Vec::from_iter(of_pg.map(|it| it.at_least)), [2]);
+    assert_eq!(Vec::from_iter(of_pg.map(|it| it.minimum)), [2]);
 }
 
 #[test]
@@ -292,7 +292,7 @@ fn five_sentinels_redirect_all_replicas_at_once() {
     let mut cluster = empty().survives_within(Loss::of(1).zones(), "30s");
     let cache = cluster.add(Redis::new("cache").on([REDIS_1, REDIS_2, REDIS_3, REDIS_4, REDIS_5]));
     cluster.add(HaProxy::new("haproxy").on(APP).redis(&cache, 6380));
-    is_fine(&cluster);
+    assert_valid(&cluster);
     let compiled = compiled(&cluster);
     let start = read(
         &compiled,
@@ -310,7 +310,7 @@ fn an_optional_cache_needs_a_timeout_and_the_author_is_told() {
     let cache = cluster.add(Redis::new("cache").on([APP_1]));
     cluster.add(web(&APP).env("REDIS_URL", cache.url().optional()));
     let cluster = cluster.survives_within(Loss::of(1).hosts().except(&cache), "30s");
-    is_fine(&cluster);
+    assert_valid(&cluster);
     let compiled = compiled(&cluster);
     let explained = lurus_spec::check::loss::failover_time::explain_failover(&cluster);
     for (text, expected) in [
@@ -347,7 +347,7 @@ fn a_short_claim_leaves_out_what_waits_for_a_slower_store() {
         "Error L0240: `pg` cannot fail over within 10s",
     );
     assert!(findings(&with(&["pg"]))[0].ends_with("or add `.except(&haproxy).except(&web)` to it"));
-    is_fine(&with(&["pg", "haproxy", "web"]));
+    assert_valid(&with(&["pg", "haproxy", "web"]));
 }
 
 #[test]
@@ -382,12 +382,12 @@ fn on_k3s_each_outside_server_is_reachable_or_named() {
     for sender in senders {
         let expected = "Warning L0933: on `k3s`, `web` cannot call mail.example.net:587: write `.reaches(\"mail.example.net\", 587)`";
         finds(&with(sender.clone()), expected);
-        is_fine(&with(sender.reaches("mail.example.net", 587)));
+        assert_valid(&with(sender.reaches("mail.example.net", 587)));
     }
     let by_address = || web().env("SEARCH", "http://203.0.113.7:9200");
     finds(
         &with(by_address().reaches("198.51.100.0/24", 9200)),
         "Warning L0933",
     );
-    is_fine(&with(by_address().reaches("203.0.113.0/24", 9200)));
+    assert_valid(&with(by_address().reaches("203.0.113.0/24", 9200)));
 }

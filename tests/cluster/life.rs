@@ -28,7 +28,7 @@ struct Shape {
     /// Whether there is a guest, who reads the orders.
     has_guest: bool,
     /// How much the stream may hold.
-    room: &'static str,
+    capacity: &'static str,
     /// Members of etcd.
     etcd: usize,
     /// Members of PostgreSQL.
@@ -44,7 +44,7 @@ struct Shape {
 const FIRST: Shape = Shape {
     has_reports: false,
     has_guest: false,
-    room: "64MiB",
+    capacity: "64MiB",
     etcd: 3,
     postgres: 2,
     further: 0,
@@ -54,7 +54,7 @@ const FIRST: Shape = Shape {
 const REPORTS: Shape = Shape {
     has_reports: true,
     has_guest: true,
-    room: "128MiB",
+    capacity: "128MiB",
     ..FIRST
 };
 const MORE: Shape = Shape {
@@ -142,7 +142,7 @@ fn cluster(shape: &Shape) -> Cluster {
     let redis = cluster.add(redis);
     let events = Stream::new("EVENTS")
         .subject("events.>")
-        .max_bytes(shape.room);
+        .max_bytes(shape.capacity);
     let nats = cluster.add(Nats::new("nats").on(first(3)).stream(events));
     cluster.add(
         application("shop", 18100)

@@ -30,21 +30,21 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use anyhow::{Context as _, Result, ensure};
 use camino::Utf8Path;
 use lurus_commands::tool::Files;
-use lurus_e2e::compose::{Engine, Inside as _, LeftOut, Project, Volumes};
+use lurus_e2e::compose::{ContainerExec as _, Docker, Project, SkippedService, Volumes};
 use lurus_e2e::contract::{self, Clients};
 use lurus_e2e::env_file::EnvFile;
 use lurus_e2e::files::read;
 use lurus_e2e::interrupt::interruptible;
 use lurus_e2e::lane::{self, Lane};
-use lurus_e2e::local_test::Bounds;
+use lurus_e2e::local_test::Limits;
 use lurus_e2e::lock::Lock;
 use lurus_e2e::log_store::LogStore;
-use lurus_e2e::results::Score;
+use lurus_e2e::results::Results;
 use lurus_e2e::runbook::RunbookStep;
-use lurus_e2e::service::{self, Hazard, Service};
+use lurus_e2e::service::{self, FailureMode, Service};
 use lurus_e2e::shell::{LINE, LocalShell, filled};
 use lurus_e2e::table::table;
-use lurus_e2e::tls::Trust;
+use lurus_e2e::tls::ClusterCa;
 use lurus_e2e::wait::{self, INTERVAL};
 use lurus_spec::plan::Platform as _;
 use lurus_spec::targets::local::Local;
@@ -52,7 +52,7 @@ use lurus_spec::targets::local::Local;
 use self::archive::Database;
 use self::claims::{Claims, Store};
 use self::command::RestoreCommand;
-use self::data_age::{Marks, Span};
+use self::data_age::{Span, WriteProgress};
 use self::metrics::Metrics;
 use self::setup::prepare;
 
@@ -61,7 +61,7 @@ pub(crate) struct Options {
     /// A cluster of the example
     cluster: String,
     #[command(flatten)]
-    bounds: Bounds,
+    bounds: Limits,
     /// Keep the project running at the end, for inspection
     #[arg(long)]
     keep: bool,
@@ -79,7 +79,7 @@ const READY: Duration = Duration::from_secs(60);
 const WRITER: &str = "e2e";
 
 /// The state of a run.
-struct Trial {
+struct RecoveryTest {
     project: Project,
     name: String,
     /// The file that describes its services.
@@ -93,9 +93,9 @@ struct Trial {
     secrets: EnvFile,
     logs: Vec<LogStore>,
     lanes: Vec<Lane>,
-    marks: Marks,
-    bounds: Bounds,
-    score: Score,
+    marks: WriteProgress,
+    bounds: Limits,
+    score: Results,
     /// The only service whose data is left when the site is lost. It is not needed if the backups are in a bucket.
     survivor: Option<String>,
     /// When the first copy of each store in the bucket was made.
@@ -125,7 +125,7 @@ pub(crate) async fn run(files: &Files, options: &Options) -> Result<bool> {
     clients.jetstream.retain(|own| claims.has(&own.component));
     clients.clickhouse.retain(|own| claims.has(&own.component));
     let secrets = EnvFile::parse(&read(&env_file)?)?;
-    let _alone = Lock::take(&Engine::here().identity().await?)?;
+    let _alone = Lock::take(&Docker::local().identity().await?)?;
     let mut project = Project::open_beside_others(
         name.clone(),
         vec![compose.clone()],
@@ -133,10 +133,10 @@ pub(crate) async fn run(files: &Files, options: &Options) -> Result<bool> {
         &clients.groups,
     )
     .await?;
-    project.check_when_asked()?;
+    project.check_on_demand()?;
     let logs = clients.clickhouse.iter();
-    let logs = logs.map(|entry| LogStore::new(entry, &secrets, &Trust::new(&folder)));
-    let mut trial = Trial {
+    let logs = logs.map(|entry| LogStore::new(entry, &secrets, &ClusterCa::new(&folder)));
+    let mut trial = RecoveryTest {
         project,
         name,
         compose,
@@ -154,9 +154,9 @@ pub(crate) async fn run(files: &Files, options: &Options) -> Result<bool> {
         redis: clients.redis_cluster,
         secrets,
         lanes: Vec::new(),
-        marks: Marks::default(),
+        marks: WriteProgress::default(),
         bounds: options.bounds,
-        score: Score::default(),
+        score: Results::default(),
         first_copies: Vec::new(),
         returned: Vec::new(),
     };
@@ -173,9 +173,9 @@ pub(crate) async fn run(files: &Files, options: &Options) -> Result<bool> {
     trial.score.conclude(&trial.project, options.keep).await
 }
 
-impl Trial {
+impl RecoveryTest {
     async fn run(&mut self) -> Result<()> {
-        self.come_up().await?;
+        self.start_cluster().await?;
         self.fill_stores().await?;
         self.receive_changes().await?;
         self.each("first backups", |store| store.copy.as_str())
@@ -189,7 +189,7 @@ impl Trial {
                 let what = "a dropped table and a damaged database";
                 self.score.leave_out(what, "it is restored only as a whole");
             }
-            self.ask_too_early(&database).await?;
+            self.restore_too_early(&database).await?;
             self.miss_repository(&database).await?;
             self.overflow(&database).await?;
             if database.elects() {
@@ -208,15 +208,15 @@ impl Trial {
         let rivals = self.rivals().await?;
         self.each("restore tests", |store| store.r#try.as_str())
             .await;
-        self.judge_rivals(rivals).await;
-        self.judge_drills(begun).await?;
+        self.check_no_contention(rivals).await;
+        self.check_restore_tests(begun).await?;
         self.move_to_bucket().await?;
         self.lose_everything().await
     }
 
     /// Starts the cluster, uses every service once, and lets clients write from now on.
-    async fn come_up(&mut self) -> Result<()> {
-        for LeftOut { service, image } in self.project.leave_out_what_cannot_be_had().await? {
+    async fn start_cluster(&mut self) -> Result<()> {
+        for SkippedService { service, image } in self.project.skip_unavailable_images().await? {
             let why = format!("image {image} is not available");
             self.score.leave_out(&service, &why);
         }
@@ -225,14 +225,14 @@ impl Trial {
         self.project.down(Volumes::Delete).await?;
         let (start, bound) = (Instant::now(), self.bounds.up);
         self.project.up(bound).await?;
-        self.wait_whole(bound.saturating_sub(start.elapsed()))
+        self.wait_healthy(bound.saturating_sub(start.elapsed()))
             .await?;
         self.score
-            .happened(step, "every member has joined", start, bound);
+            .record_event(step, "every member has joined", start, bound);
         for (place, service) in self.services.iter().enumerate() {
             let component = service.component();
             self.score.check_all(component, service.exercise().await);
-            let offers = service.lanes(Hazard::Killed).await;
+            let offers = service.lanes(FailureMode::Killed).await;
             let offers = offers.with_context(|| format!("cannot write to {component}"))?;
             let lanes = offers.into_iter().map(|offer| Lane::new(offer, place));
             self.lanes.extend(lanes.map(Lane::unhurried));
@@ -262,14 +262,14 @@ impl Trial {
             let outcome = self.marks.during(&self.lanes, work).await;
             let title = format!("{component}: {step}");
             self.score.check(component, &title, outcome.map(drop));
-            self.score.happened(step, component, start, LINE);
+            self.score.record_event(step, component, start, LINE);
             spans.push((start, Instant::now()));
         }
         spans
     }
 
     /// Compares what the drills report with the claims.
-    async fn judge_drills(&mut self, begun: Duration) -> Result<()> {
+    async fn check_restore_tests(&mut self, begun: Duration) -> Result<()> {
         let metrics = self.metrics().await?;
         for store in &self.claims.stores {
             let component = &store.component;
@@ -290,7 +290,7 @@ impl Trial {
     async fn follow(&self, steps: &[RunbookStep], lost: &[String]) -> Result<()> {
         let mut member_id = String::new();
         for (number, step) in (1..).zip(steps) {
-            eprintln!("  {number}. {}", step.says);
+            eprintln!("  {number}. {}", step.description);
             let mut step = step.clone();
             // The output depends on which members have returned so far.
             step.expect = None;
@@ -324,7 +324,7 @@ impl Trial {
     }
 
     /// Checks that clients could write all the time since `start`.
-    fn judge_pause(&mut self, step: &str, start: Instant) {
+    fn check_pause(&mut self, step: &str, start: Instant) {
         let (during, bound) = ((start, Instant::now()), self.bounds.others);
         if let Some((pause, outcome)) = lane::longest_pause(self.lanes.iter(), during, bound) {
             let title = format!("writes go on ({step})");
@@ -346,7 +346,7 @@ impl Trial {
     /// The moments of a store that can be had.
     async fn moments(&self, component: &str) -> Result<String> {
         let ask = ["python3", PROGRAM, "moments", component];
-        self.ask_repository(&ask).await
+        self.query_repository(&ask).await
     }
 
     async fn metrics(&self) -> Result<Metrics> {
@@ -357,12 +357,12 @@ impl Trial {
             "--fail",
             &self.claims.metrics,
         ];
-        self.ask_repository(&ask).await.map(Metrics)
+        self.query_repository(&ask).await.map(Metrics)
     }
 
-    async fn ask_repository(&self, words: &[&str]) -> Result<String> {
-        let words: Vec<String> = words.iter().map(|&word| word.to_owned()).collect();
-        self.project.exec(&self.claims.repository, &words).await
+    async fn query_repository(&self, args: &[&str]) -> Result<String> {
+        let args: Vec<String> = args.iter().map(|&word| word.to_owned()).collect();
+        self.project.exec(&self.claims.repository, &args).await
     }
 
     /// The service that is the primary of a database now.
@@ -377,14 +377,14 @@ impl Trial {
     }
 
     /// Waits until every member of every service has joined and is up to date.
-    async fn wait_whole(&self, bound: Duration) -> Result<()> {
+    async fn wait_healthy(&self, bound: Duration) -> Result<()> {
         let start = Instant::now();
         for service in &self.services {
             let what = format!("{}: every member has joined", service.component());
             let left = bound.saturating_sub(start.elapsed());
-            let whole = async || service.whole(&self.project).await;
-            let whole = wait::until(&what, left, INTERVAL, whole);
-            self.marks.during(&self.lanes, whole).await?;
+            let is_healthy = async || service.check_healthy(&self.project).await;
+            let is_healthy = wait::until(&what, left, INTERVAL, is_healthy);
+            self.marks.during(&self.lanes, is_healthy).await?;
         }
         Ok(())
     }

@@ -13,7 +13,7 @@ use std::fs;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, ensure};
-use lurus_e2e::service::{Hazard, Offer};
+use lurus_e2e::service::{FailureMode, LaneSpec};
 use lurus_e2e::wait;
 use tokio::time::{sleep, timeout};
 
@@ -80,7 +80,7 @@ struct Client<'a> {
     store: Store,
     writer: &'a str,
     /// They stay connected until others replace them: some tests expect the store to see its client at any time.
-    lanes: Vec<Offer>,
+    lanes: Vec<LaneSpec>,
     attempts: u64,
     confirmed: usize,
 }
@@ -99,12 +99,12 @@ impl<'a> Client<'a> {
 
     async fn run(mut self) {
         let mut accepted = None;
-        for turn in 0..usize::MAX {
+        for round in 0..usize::MAX {
             let logins = self.options.stores.logins(accepted.as_deref());
             let mut has_failed = true;
             for login in logins {
                 let before = self.confirmed;
-                let outcome = self.session(&login, turn).await;
+                let outcome = self.session(&login, round).await;
                 has_failed = outcome.is_err();
                 if let Err(why) = outcome {
                     eprintln!("{} {}: {why:#}", journal::now(), self.store.name());
@@ -121,17 +121,17 @@ impl<'a> Client<'a> {
     }
 
     /// Connects, and writes until a write fails or a new connection is due.
-    async fn session(&mut self, login: &Login, turn: usize) -> Result<()> {
+    async fn session(&mut self, login: &Login, round: usize) -> Result<()> {
         let stores = &self.options.stores;
         let order = stores.order().context("the test has ended")?;
-        let service = stores.service(self.store, login, turn, self.writer)?;
+        let service = stores.service(self.store, login, round, self.writer)?;
         if self.store == Store::Postgres && self.confirmed == 0 {
             // The first use creates the table.
             for (_, outcome) in timeout(WRITE_TIMEOUT, service.exercise()).await? {
                 outcome?;
             }
         }
-        self.lanes = service.lanes(Hazard::Stopped).await?;
+        self.lanes = service.lanes(FailureMode::Stopped).await?;
         ensure!(!self.lanes.is_empty(), "it has no master");
 
         let expires = self.options.reconnect || login.is_fallback;

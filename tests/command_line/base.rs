@@ -2,9 +2,9 @@
 
 use std::process::Command;
 
-use crate::place::{End, Place, as_if_said};
+use crate::place::{End, Fixture, with_previous_setting};
 
-impl Place {
+impl Fixture {
     /// Git, as it runs in the folder above the generated files.
     #[track_caller]
     pub(crate) fn git(&self, arguments: &[&str]) {
@@ -15,8 +15,8 @@ impl Place {
             git.env(format!("GIT_{who}_EMAIL"), "a@example.com");
         }
         let output = git.output().unwrap();
-        let said = String::from_utf8_lossy(&output.stderr);
-        assert!(output.status.success(), "git {arguments:?}: {said}");
+        let stderr = String::from_utf8_lossy(&output.stderr);
+        assert!(output.status.success(), "git {arguments:?}: {stderr}");
     }
 
     pub(crate) fn commit(&self) {
@@ -28,8 +28,8 @@ impl Place {
 
 #[test]
 fn a_branch_is_compared_with_what_it_left_whatever_gen_wrote_since() {
-    let place = Place::with("redis local");
-    let memory = as_if_said(&place, "component redis max_memory", "1MiB");
+    let place = Fixture::with("redis local");
+    let memory = with_previous_setting(&place, "component redis max_memory", "1MiB");
     let config = "minimal/local/config/redis-1/redis/redis.conf";
     place.write(config, "maxmemory 1mb\n");
     place.commit();
@@ -37,8 +37,8 @@ fn a_branch_is_compared_with_what_it_left_whatever_gen_wrote_since() {
         ["--summary", "--markdown"].map(|how| place.run(&format!("diff --base main {how}"), 0).out)
     };
     let before = compared();
-    place.run("gen", 0).says("written: ");
-    place.run("diff", 0).says("fresh: ");
+    place.run("gen", 0).assert_prints("written: ");
+    place.run("diff", 0).assert_prints("fresh: ");
     let after = compared();
     assert_eq!(before, after);
     let [summary, comment] = after;
@@ -59,36 +59,42 @@ fn a_branch_is_compared_with_what_it_left_whatever_gen_wrote_since() {
     assert_eq!(json["configuration"][0]["file"], "redis.conf");
     place
         .run("diff --base main --distinct", 0)
-        .says("\n-maxmemory 1mb\n");
+        .assert_prints("\n-maxmemory 1mb\n");
     place.commit();
     place
         .run("diff --base HEAD", 0)
-        .says("nothing changes: HEAD (");
+        .assert_prints("nothing changes: HEAD (");
     // A branch that is behind gets a warning.
     place.git(&["checkout", "--quiet", "-b", "old", "HEAD~1"]);
     place
         .run("diff --base main", 0)
-        .says("has 1 commit to generated/ that HEAD lacks")
-        .says("$(git merge-base main HEAD)");
+        .assert_prints("has 1 commit to generated/ that HEAD lacks")
+        .assert_prints("$(git merge-base main HEAD)");
 }
 
 #[test]
 fn a_danger_is_shown_with_its_consent() {
-    let place = Place::with("clickhouse");
-    as_if_said(&place, "component clickhouse retention", "90d");
+    let place = Fixture::with("clickhouse");
+    with_previous_setting(&place, "component clickhouse retention", "90d");
     place.commit();
     let comment = || place.run("diff --base main --markdown", 0);
-    comment().says("Data is in danger").says("  not allowed: ");
+    comment()
+        .assert_prints("Data is in danger")
+        .assert_prints("  not allowed: ");
     place.run("gen --allow-danger=minimal --reason=full", 0);
-    comment().says("  allowed: full\n").hides("other dangers");
+    comment()
+        .assert_prints("  allowed: full\n")
+        .hides("other dangers");
     // A pull request may have nothing but the consent.
     place.git(&["commit", "--quiet", "--all", "--message", "x"]);
-    comment().says("Consent to other dangers").says("(full)\n");
+    comment()
+        .assert_prints("Consent to other dangers")
+        .assert_prints("(full)\n");
 }
 
 #[test]
 fn a_review_shows_changed_readers_and_sealed_files() {
-    let place = Place::with("clickhouse small");
+    let place = Fixture::with("clickhouse small");
     let write = |name: &str, text: &str| place.write(&format!("../secrets/small/{name}"), text);
     let reader = |key: &str, name: &str| format!("age1{} {name}\n", key.repeat(58));
     write("readers", &(reader("a", "laptop") + &reader("c", "ci")));
@@ -96,7 +102,9 @@ fn a_review_shows_changed_readers_and_sealed_files() {
         write(name, "1");
     }
     place.commit();
-    place.run("diff --base main", 0).says("nothing changes");
+    place
+        .run("diff --base main", 0)
+        .assert_prints("nothing changes");
     write(
         "readers",
         &(reader("d", "ci") + "# a comment\n" + &reader("a", "laptop")),
@@ -109,11 +117,11 @@ fn a_review_shows_changed_readers_and_sealed_files() {
     for how in ["--summary", "--markdown", "small"] {
         place
             .run(&format!("diff --base main {how}"), 0)
-            .says("small: reader added: …dddddddddddddddd ci\n")
-            .says("small: reader removed: …cccccccccccccccc ci\n")
-            .says("small: changed: TOKEN.age\n")
-            .says("small: removed: OLD.age\n")
-            .says("small: added: 5 files in provided/tls.d/\n")
+            .assert_prints("small: reader added: …dddddddddddddddd ci\n")
+            .assert_prints("small: reader removed: …cccccccccccccccc ci\n")
+            .assert_prints("small: changed: TOKEN.age\n")
+            .assert_prints("small: removed: OLD.age\n")
+            .assert_prints("small: added: 5 files in provided/tls.d/\n")
             .hides("laptop")
             .hides("SAME")
             .hides("comment")
@@ -125,14 +133,14 @@ fn a_review_shows_changed_readers_and_sealed_files() {
 
 #[test]
 fn a_commit_that_is_not_there_is_told_with_what_to_type() {
-    let place = Place::with("clickhouse");
-    let base = |place: &Place, revision: &str, code: i32| {
+    let place = Fixture::with("clickhouse");
+    let base = |place: &Fixture, revision: &str, code: i32| {
         place.run(&format!("diff --summary --base={revision}"), code)
     };
-    base(&place, "main", 1).says("is not in a git repository");
+    base(&place, "main", 1).assert_prints("is not in a git repository");
     place.commit();
     place.commit_of("empty");
-    for (revision, said) in [
+    for (revision, expected) in [
         (
             "mian",
             "there is no commit `mian` here; did you mean `main`?",
@@ -140,28 +148,29 @@ fn a_commit_that_is_not_there_is_told_with_what_to_type() {
         ("main..HEAD", "--base takes one commit"),
         ("--all", "there is no commit `--all` here"),
     ] {
-        base(&place, revision, 2).says(said);
+        base(&place, revision, 2).assert_prints(expected);
     }
     base(&place, "empty", 0)
-        .says("has no generated/, so everything is new; `git log --oneline -- generated`");
+        .assert_prints("has no generated/, so everything is new; `git log --oneline -- generated`");
 
     // A clone of the newest commit of one branch, as forges make it.
-    let clone = Place::empty_with("clickhouse");
+    let clone = Fixture::empty_with("clickhouse");
     let from = format!("file://{}", place.root.path().display());
     clone.git(&["clone", "--quiet", "--depth=1", "--branch=main", &from, "."]);
-    let said = "git fetch --depth=1 origin empty:refs/remotes/origin/empty";
+    let expected = "git fetch --depth=1 origin empty:refs/remotes/origin/empty";
     base(&clone, "origin/empty", 1)
-        .says("this clone has only the newest commits, and not `origin/empty`")
-        .says(said);
-    let typed: Vec<&str> = said.split(' ').skip(1).collect();
+        .assert_prints("this clone has only the newest commits, and not `origin/empty`")
+        .assert_prints(expected);
+    let typed: Vec<&str> = expected.split(' ').skip(1).collect();
     clone.git(&typed);
     base(&clone, "origin/empty", 0);
 
     let mut without = place.command("diff --base main");
-    End::of(without.env("PATH", place.root.path()), 1).says("there is no `git` on the PATH");
+    End::of(without.env("PATH", place.root.path()), 1)
+        .assert_prints("there is no `git` on the PATH");
 }
 
-impl Place {
+impl Fixture {
     /// A branch with a commit that has no file.
     fn commit_of(&self, branch: &str) {
         self.git(&["checkout", "--quiet", "--orphan", branch]);
@@ -174,8 +183,8 @@ impl Place {
 #[test]
 fn a_dangerous_revert_fails_until_the_printed_command_has_run() {
     for is_removed in [false, true] {
-        let place = Place::with("clickhouse");
-        as_if_said(&place, "component clickhouse retention", "90d");
+        let place = Fixture::with("clickhouse");
+        with_previous_setting(&place, "component clickhouse retention", "90d");
         if is_removed {
             let compose = "name: other\nservices: {}\nvolumes:\n  data: {}\n";
             place.leave_behind("other/local/docker-compose.distributed.yml", compose);
@@ -187,7 +196,7 @@ fn a_dangerous_revert_fails_until_the_printed_command_has_run() {
         let comment = place.run("diff --base main --markdown", 0).out;
         place
             .run("diff --base main --deny-dangers", 1)
-            .says("has no consent");
+            .assert_prints("has no consent");
         let commands = Vec::from_iter(
             comment
                 .lines()

@@ -4,7 +4,7 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use crate::place::{End, Place};
+use crate::place::{End, Fixture};
 
 /// The rows of a list.
 #[track_caller]
@@ -18,18 +18,18 @@ pub(crate) fn rows(end: &End) -> Vec<Value> {
 
 #[test]
 fn check_and_verify_take_one_cluster() {
-    let place = Place::empty_with("clickhouse small");
-    place.run("check", 0).says("minimal");
+    let place = Fixture::empty_with("clickhouse small");
+    place.run("check", 0).assert_prints("minimal");
     place.run("check small", 0).hides("minimal");
     place.run("gen minimal", 0);
     place
         .run("verify small", 1)
-        .says("small is empty: run `cargo xtask gen` first");
+        .assert_prints("small is empty: run `cargo xtask gen` first");
 }
 
 #[test]
 fn lists_have_json() {
-    let place = Place::empty_with("pg");
+    let place = Fixture::empty_with("pg");
     for (list, key, value) in [
         ("explain", "code", "L0204"),
         ("options", "type", "Patroni"),
@@ -42,7 +42,7 @@ fn lists_have_json() {
         let out = String::from_utf8(command.output().unwrap().stdout).unwrap();
         let rows = rows(&End {
             out,
-            said: String::new(),
+            output: String::new(),
         });
         assert!(rows.iter().any(|row| row[key] == value), "{list}: {rows:?}");
     }
@@ -50,14 +50,14 @@ fn lists_have_json() {
 
 #[test]
 fn a_component_is_found_by_its_type() {
-    let place = Place::empty();
+    let place = Fixture::empty();
     let page = |name: &str| place.run(&format!("options {name}"), 0).out;
     assert_eq!(page("RedisCluster"), page("redis-cluster"));
 }
 
 #[test]
 fn a_guess_from_another_tool_gets_the_line_to_type() {
-    let place = Place::empty();
+    let place = Fixture::empty();
     for (guess, lines) in [
         ("deploy", &["rollout CLUSTER"][..]),
         ("deploy minimal --yes", &["rollout minimal"]),
@@ -71,11 +71,11 @@ fn a_guess_from_another_tool_gets_the_line_to_type() {
             &["rollout minimal", "rollout minimal --roll-back"],
         ),
     ] {
-        let said = place.run(guess, 2).said;
-        let advised = said
+        let output = place.run(guess, 2).output;
+        let advised = output
             .lines()
             .filter_map(|line| line.strip_prefix("  cargo xtask "));
-        assert_eq!(Vec::from_iter(advised), lines, "{said}");
+        assert_eq!(Vec::from_iter(advised), lines, "{output}");
         for line in lines {
             // An unknown command or option fails before `--help` is read.
             place.run(&format!("{line} --help"), 0);
@@ -83,17 +83,17 @@ fn a_guess_from_another_tool_gets_the_line_to_type() {
     }
     place
         .run("history minimal --json", 2)
-        .says("`--message-format json`");
+        .assert_prints("`--message-format json`");
     place
         .run("gen --cluster minimal", 2)
-        .says("the cluster is the first argument");
-    place.run("rolout", 2).says("'rollout'");
+        .assert_prints("the cluster is the first argument");
+    place.run("rolout", 2).assert_prints("'rollout'");
     assert!(!place.dir().exists());
 }
 
 #[test]
 fn bash_completes_commands_verbs_and_values() {
-    let place = Place::empty();
+    let place = Fixture::empty();
     let script = place.root.path().join("lurus.bash");
     std::fs::write(&script, place.run("completions bash", 0).out).unwrap();
     let complete = r#"source "$0"; COMP_WORDS=(lurus "$@"); COMP_CWORD=$#
@@ -114,6 +114,6 @@ fn bash_completes_commands_verbs_and_values() {
     for shell in ["zsh", "fish"] {
         place
             .run(&format!("completions {shell}"), 0)
-            .says("roll-back");
+            .assert_prints("roll-back");
     }
 }

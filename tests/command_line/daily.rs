@@ -3,12 +3,12 @@
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt as _;
 
-use crate::place::{End, Place};
+use crate::place::{End, Fixture};
 
 /// Runs a command while `docker`, `kubectl` and `ssh` are this script.
 #[track_caller]
 fn run(script: &str, typed: &str, code: i32) -> End {
-    let place = Place::empty();
+    let place = Fixture::empty();
     let tools = place.root.path().join("tools");
     fs::create_dir(&tools).unwrap();
     for tool in ["docker", "kubectl", "ssh"] {
@@ -43,20 +43,20 @@ fn logs_name_every_instance_on_every_target() {
 fn a_host_that_is_down_hides_no_other_log() {
     let ssh = "case $* in *node-2*) echo no route >&2; exit 255 ;; esac; echo started";
     run(ssh, "logs minimal etcd", 1)
-        .says("etcd-1 | started\netcd-2 | no route\netcd-3 | started\n")
-        .says("cannot read the log of etcd-2");
+        .assert_prints("etcd-1 | started\netcd-2 | no route\netcd-3 | started\n")
+        .assert_prints("cannot read the log of etcd-2");
 }
 
 #[test]
 fn the_console_opens_on_the_primary() {
     let ssh = "case $* in *pg-2*in_recovery*) ;; *in_recovery*) exit 1 ;; *) echo \"$*\" ;; esac";
     run(ssh, "psql minimal -- -l", 0)
-        .says("member: pg-2")
-        .says("pg-2-1 psql --set=HISTFILE=/dev/null --dbname=orders -l");
-    run(ssh, "psql minimal pg-3", 0).says("pg-3-1 psql");
+        .assert_prints("member: pg-2")
+        .assert_prints("pg-2-1 psql --set=HISTFILE=/dev/null --dbname=orders -l");
+    run(ssh, "psql minimal pg-3", 0).assert_prints("pg-3-1 psql");
     run("echo refused; exit 1", "psql minimal", 1)
-        .says("no member of pg is the primary")
-        .says("pg-3: refused");
+        .assert_prints("no member of pg is the primary")
+        .assert_prints("pg-3: refused");
 }
 
 #[test]
@@ -64,31 +64,33 @@ fn a_host_that_does_not_answer_is_not_called_down() {
     let down = "echo No route to host >&2; exit 255";
     for typed in ["psql minimal", "exec minimal pg -- true"] {
         run(down, typed, 1)
-            .says("no member of pg answers")
-            .says("pg-1: No route to host");
+            .assert_prints("no member of pg answers")
+            .assert_prints("pg-1: No route to host");
     }
     let docker = "echo Cannot connect to the Docker daemon >&2; exit 1";
-    run(docker, "exec minimal nats -- true", 1).says("no member of nats answers");
+    run(docker, "exec minimal nats -- true", 1).assert_prints("no member of nats answers");
     let one_down = format!("case $* in *node-2*) {down} ;; esac; exit 1");
-    run(&one_down, "psql minimal", 1)
-        .says("cannot tell which member of pg is the primary, without an answer from pg-2");
+    run(&one_down, "psql minimal", 1).assert_prints(
+        "cannot tell which member of pg is the primary, without an answer from pg-2",
+    );
 }
 
 #[test]
 fn a_command_runs_in_an_instance_that_is_up_and_keeps_its_exit_code() {
     let docker = "case $* in top*nats-1*) exit 1 ;; exec*) echo \"$*\"; exit 7 ;; esac";
-    run(docker, "exec minimal nats --on local -- echo $HOME;", 7).says("nats-2-1 echo $HOME;\n");
+    run(docker, "exec minimal nats --on local -- echo $HOME;", 7)
+        .assert_prints("nats-2-1 echo $HOME;\n");
 }
 
 #[test]
 fn a_wrong_name_says_what_to_type() {
-    for (typed, says) in [
+    for (typed, expected) in [
         ("logs minimal natz", "did you mean `nats`?"),
         ("exec minimal nats-streams", "nats-streams is a task"),
         ("psql minimal etcd", "etcd has no psql: name pg"),
         ("psql small --on local", "no member of small has psql"),
         ("logs small cache --on k3s", "`--on local`"),
     ] {
-        run("exit 1", typed, 2).says(says);
+        run("exit 1", typed, 2).assert_prints(expected);
     }
 }

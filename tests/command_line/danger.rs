@@ -2,11 +2,11 @@
 
 use std::fs;
 
-use crate::place::{Place, as_if_said};
+use crate::place::{Fixture, with_previous_setting};
 
 const REDIS: &str = "minimal/local/docker-compose.redis-cluster.yml";
 
-impl Place {
+impl Fixture {
     /// Everything below a folder of the generated files, as it was before something in it was called otherwise.
     fn rename(&self, path: &str, from: &str, to: &str) -> String {
         let text = self.read(path);
@@ -19,34 +19,38 @@ impl Place {
 
 #[test]
 fn a_volume_is_not_left_behind_unasked() {
-    let place = Place::with("redis local");
+    let place = Fixture::with("redis local");
     let now = place.read(REDIS);
     let before = place.rename(REDIS, "redis-1-data", "redis-1-store");
     place
         .run("gen", 1)
-        .says("error: data of minimal is in danger\n")
-        .says("minimal/local: nothing uses volume redis-1-store any more")
-        .says("minimal/local: volume redis-1-data of redis-1 is new and starts empty")
-        .says("run `cargo xtask gen --allow-danger=minimal`\n")
-        .says("was not changed\n");
+        .assert_prints("error: data of minimal is in danger\n")
+        .assert_prints("minimal/local: nothing uses volume redis-1-store any more")
+        .assert_prints("minimal/local: volume redis-1-data of redis-1 is new and starts empty")
+        .assert_prints("run `cargo xtask gen --allow-danger=minimal`\n")
+        .assert_prints("was not changed\n");
     assert_eq!(place.read(REDIS), before, "nothing is written");
     place.run("gen --check", 1).hides("refused: ");
-    place.run("gen --allow-danger", 0).says("written: ");
+    place
+        .run("gen --allow-danger", 0)
+        .assert_prints("written: ");
     assert_eq!(place.read(REDIS), now);
-    place.run("gen", 0).says("fresh: ");
+    place.run("gen", 0).assert_prints("fresh: ");
 }
 
 #[test]
 fn a_cluster_that_never_ran_has_no_data_to_lose() {
-    let place = Place::with("redis local");
+    let place = Fixture::with("redis local");
     place.git(&["init", "--quiet"]);
     let change = || drop(place.rename(REDIS, "redis-1-data", "redis-1-store"));
     change();
-    place.run("gen", 0).says("written: ");
+    place.run("gen", 0).assert_prints("written: ");
     // With secrets, it may have run on this machine.
     place.run("secrets minimal", 0);
     change();
-    place.run("gen", 1).says("data of minimal is in danger");
+    place
+        .run("gen", 1)
+        .assert_prints("data of minimal is in danger");
     place.run("gen --allow-danger", 0);
     // A clone has no secrets, and the cluster may run elsewhere.
     for file in walkdir::WalkDir::new(place.dir()) {
@@ -58,18 +62,18 @@ fn a_cluster_that_never_ran_has_no_data_to_lose() {
     place.commit();
     change();
     // Only this repository has the commit.
-    place.run("gen", 0).says("written: ");
+    place.run("gen", 0).assert_prints("written: ");
     place.git(&["remote", "add", "origin", "https://git.example.com/shop"]);
     change();
     place
         .run("gen", 1)
-        .says("data of minimal is in danger")
-        .says("if the cluster never ran or you have backed up the data that you need, run `cargo xtask gen --allow-danger=minimal`");
+        .assert_prints("data of minimal is in danger")
+        .assert_prints("if the cluster never ran or you have backed up the data that you need, run `cargo xtask gen --allow-danger=minimal`");
 }
 
 #[test]
 fn a_new_repository_needs_no_consent_until_it_has_secrets_for_servers() {
-    let place = Place::with("redis local hosts");
+    let place = Fixture::with("redis local hosts");
     let mark = place
         .dir()
         .with_file_name("consent")
@@ -88,20 +92,26 @@ fn a_new_repository_needs_no_consent_until_it_has_secrets_for_servers() {
     change();
     place.commit();
     place.run("diff", 1).hides("not allowed");
-    place.run("gen", 0).says("down minimal --volumes");
+    place.run("gen", 0).assert_prints("down minimal --volumes");
     // The pull request that does so may also create the secrets.
-    place.run("secrets minimal --on hosts", 0).says("removed: ");
+    place
+        .run("secrets minimal --on hosts", 0)
+        .assert_prints("removed: ");
     assert!(!mark.exists());
     place.run("diff --base HEAD --deny-dangers", 0);
     change();
     place.commit();
-    place.run("diff", 1).says("not allowed");
-    place.run("gen", 1).says("data of minimal is in danger");
+    place.run("diff", 1).assert_prints("not allowed");
+    place
+        .run("gen", 1)
+        .assert_prints("data of minimal is in danger");
     // A revert brings the mark back, into a clone without secrets.
     fs::remove_file(place.dir().join("minimal/.env")).unwrap();
     put_mark();
     place.commit();
-    place.run("gen", 1).says("data of minimal is in danger");
+    place
+        .run("gen", 1)
+        .assert_prints("data of minimal is in danger");
     place.run("gen --allow-danger", 0);
     for file in fs::read_dir(mark.parent().unwrap()).unwrap() {
         fs::remove_file(file.unwrap().path()).unwrap();
@@ -111,79 +121,81 @@ fn a_new_repository_needs_no_consent_until_it_has_secrets_for_servers() {
 
 #[test]
 fn a_claim_is_no_cause_of_lost_data() {
-    let place = Place::with("redis local");
+    let place = Fixture::with("redis local");
     place.rename(REDIS, "redis-1-data", "redis-1-store");
     let path = "minimal/settings.txt";
     let said = place.read(path) + "cluster survives = \"1 host\"\n";
     place.write(path, &said);
     place
         .run("gen", 1)
-        .says("nothing uses volume redis-1-store any more")
+        .assert_prints("nothing uses volume redis-1-store any more")
         .hides("survives");
 }
 
 #[test]
 fn a_setting_on_which_data_depends_is_named_with_its_line() {
-    let place = Place::with("clickhouse");
-    let now = as_if_said(&place, "component clickhouse retention", "90d");
+    let place = Fixture::with("clickhouse");
+    let now = with_previous_setting(&place, "component clickhouse retention", "90d");
     place
         .run("gen", 1)
-        .says(&format!("clickhouse retention 90d → {now}"))
-        .says("--> tests/command_line/program.rs:")
-        .says(".retention(");
+        .assert_prints(&format!("clickhouse retention 90d → {now}"))
+        .assert_prints("--> tests/command_line/program.rs:")
+        .assert_prints(".retention(");
     // More time, and a setting that was left to its default, lose nothing.
-    as_if_said(&place, "component clickhouse retention", "1d");
-    place.run("gen", 0).says("written: ");
+    with_previous_setting(&place, "component clickhouse retention", "1d");
+    place.run("gen", 0).assert_prints("written: ");
 }
 
 #[test]
 fn members_that_change_hosts_are_told_which_order_keeps_their_data() {
-    let place = Place::with("pg");
+    let place = Fixture::with("pg");
     let hosts = "node-0, node-1, node-2, node-3";
-    as_if_said(&place, "component pg on", hosts);
+    with_previous_setting(&place, "component pg on", hosts);
     let path = "minimal/hosts/node-1/docker-compose.yml";
     place.rename(path, "pg-1-data", "pg-2-data");
-    place.run("gen", 1).says("pg on: node-0 gone").says(
+    place.run("gen", 1).assert_prints("pg on: node-0 gone").assert_prints(
         "to a new one or to the last, as in `node-3, node-1, node-2`; or, if minimal never ran on hosts",
     );
 }
 
 #[test]
 fn an_identity_is_not_changed_unasked() {
-    let place = Place::with("pg local");
+    let place = Fixture::with("pg local");
     let path = "minimal/local/config/pg-1/patroni/patroni.yml";
     place.rename(path, "scope: minimal-pg", "scope: shop-pg");
     place
         .run("gen", 1)
-        .says("minimal/local: pg-1 (scope in patroni.yml): ");
+        .assert_prints("minimal/local: pg-1 (scope in patroni.yml): ");
 }
 
 #[test]
 fn a_cluster_that_is_described_no_more_had_data() {
-    let place = Place::with("redis local");
+    let place = Fixture::with("redis local");
     let text = "name: other\nservices: {}\nvolumes:\n  data: {}\n";
     place.leave_behind("other/local/docker-compose.distributed.yml", text);
     place
         .run("gen", 1)
-        .says("cluster other is no longer described; its data would be left behind")
-        .says("other/local: nothing uses volume data any more")
-        .says("run `cargo xtask gen --allow-danger=other`");
+        .assert_prints("cluster other is no longer described; its data would be left behind")
+        .assert_prints("other/local: nothing uses volume data any more")
+        .assert_prints("run `cargo xtask gen --allow-danger=other`");
     place
         .run("gen other", 2)
-        .says("to delete its generated files, run `cargo xtask gen --allow-danger=other`");
+        .assert_prints("to delete its generated files, run `cargo xtask gen --allow-danger=other`");
     // It is none of the only cluster that is asked for.
     place.run("gen minimal", 0);
     place
         .run("gen --allow-danger=othr", 2)
-        .says("did you mean `other`?");
+        .assert_prints("did you mean `other`?");
 
     // What is allowed of one is not allowed of another, and one command allows what is left.
     place.rename(REDIS, "redis-1-data", "redis-1-store");
     place
         .run("gen --allow-danger=other", 1)
         .hides("no longer described")
-        .says("data of minimal is in danger")
-        .says("to allow all these changes:\n  cargo xtask gen --allow-danger=minimal,other\n");
+        .assert_prints("data of minimal is in danger")
+        .assert_prints(
+            "to allow all these changes:\n  cargo xtask gen --allow-danger=minimal,other\n",
+        );
     assert!(place.path("other").exists());
     place.run("gen --allow-danger=minimal,other", 0);
     assert!(!place.path("other").exists());
@@ -191,7 +203,7 @@ fn a_cluster_that_is_described_no_more_had_data() {
 
 #[test]
 fn a_version_is_not_moved_farther_than_its_data() {
-    let place = Place::with("pg k3s");
+    let place = Fixture::with("pg k3s");
     for (image, before, refused) in [
         (
             "patroni",
@@ -205,27 +217,27 @@ fn a_version_is_not_moved_farther_than_its_data() {
         ),
         ("k3s", "rancher/k3s:v1.37.1-k3s1", "or go back"),
     ] {
-        let now = as_if_said(&place, &format!("image {image}"), before);
+        let now = with_previous_setting(&place, &format!("image {image}"), before);
         place
             .run("gen minimal", 1)
-            .says(&format!("image {image} {before} → {now}"))
-            .says("--> spec/images.toml:")
-            .says("`rollout` refuses this even if it is allowed")
-            .says(refused);
-        as_if_said(&place, &format!("image {image}"), &now);
+            .assert_prints(&format!("image {image} {before} → {now}"))
+            .assert_prints("--> spec/images.toml:")
+            .assert_prints("`rollout` refuses this even if it is allowed")
+            .assert_prints(refused);
+        with_previous_setting(&place, &format!("image {image}"), &now);
     }
     // The program takes one step at a time, but none back.
-    as_if_said(&place, "image etcd", "quay.io/coreos/etcd:v3.4.30");
+    with_previous_setting(&place, "image etcd", "quay.io/coreos/etcd:v3.4.30");
     place
         .run("gen minimal", 1)
-        .says("no way back")
+        .assert_prints("no way back")
         .hides("`rollout` refuses");
     place.run("gen minimal --allow-danger", 0);
 }
 
 #[test]
 fn members_that_remember_each_other_do_not_all_move_unasked() {
-    let place = Place::fresh();
+    let place = Fixture::fresh();
     place.rename("minimal/settings.txt", "\"10.0.1.", "\"10.5.1.");
     for host in ["node-1", "node-2", "node-3"] {
         let path = format!("minimal/hosts/{host}/docker-compose.yml");
@@ -233,19 +245,19 @@ fn members_that_remember_each_other_do_not_all_move_unasked() {
     }
     place
         .run("gen minimal", 1)
-        .says("--> spec/minimal.toml:")
-        .says("host node-1 address 10.5.1.11 on data → 10.0.1.11 on data")
-        .says("minimal/hosts/node-3: etcd-3 (command, healthcheck): ")
-        .says("--peer-urls=http://10.5.1.13:2380,http://10.0.1.13:2380");
+        .assert_prints("--> spec/minimal.toml:")
+        .assert_prints("host node-1 address 10.5.1.11 on data → 10.0.1.11 on data")
+        .assert_prints("minimal/hosts/node-3: etcd-3 (command, healthcheck): ")
+        .assert_prints("--peer-urls=http://10.5.1.13:2380,http://10.0.1.13:2380");
     place
         .run("diff minimal --summary", 1)
-        .says("  3  node-3, with everything on it\n")
+        .assert_prints("  3  node-3, with everything on it\n")
         .hides("etcd: node-1 (");
 }
 
 #[test]
 fn a_database_is_not_left_behind_unasked() {
-    let place = Place::with("pg local");
+    let place = Fixture::with("pg local");
     place.rename(
         "minimal/local/config/pg-1/patroni/contents.json",
         "database.orders.app",
@@ -253,12 +265,12 @@ fn a_database_is_not_left_behind_unasked() {
     );
     place
         .run("gen", 1)
-        .says("a database that is no longer described stays as it is");
+        .assert_prints("a database that is no longer described stays as it is");
 }
 
 #[test]
 fn a_host_keeps_its_data_under_another_name() {
-    let place = Place::with("clickhouse small");
+    let place = Fixture::with("clickhouse small");
     let [before, after] = ["small/hosts/first", "small/hosts/node-1"];
     fs::rename(place.path(after), place.path(before)).unwrap();
     for list in [".manifest", crate::place::DIGESTS] {
@@ -271,71 +283,73 @@ fn a_host_keeps_its_data_under_another_name() {
     place.leave_behind(&compose, &text);
     place
         .run("diff small --summary", 1)
-        .says("host node-1 name first → node-1 (spec/minimal.toml:")
+        .assert_prints("host node-1 name first → node-1 (spec/minimal.toml:")
         .hides("nothing uses volume")
         .hides("starts empty");
     place.run("gen small", 0);
     assert!(!place.path(before).exists());
-    place.run("gen", 0).says("fresh: ");
+    place.run("gen", 0).assert_prints("fresh: ");
 }
 
 #[test]
 fn a_stream_that_stays_is_named_before_it_refuses_another() {
-    let place = Place::with("nats local");
+    let place = Fixture::with("nats local");
     let before = "USAGE (events.>, 3 replicas, 64MiB)";
-    as_if_said(&place, "component nats stream", before);
+    with_previous_setting(&place, "component nats stream", before);
     place
         .run("gen", 1)
-        .says("nats stream USAGE (events.>, 3 replicas, 64MiB) → EVENTS (")
-        .says("so the servers reject EVENTS")
-        .says("$JS.API.STREAM.DELETE.USAGE");
+        .assert_prints("nats stream USAGE (events.>, 3 replicas, 64MiB) → EVENTS (")
+        .assert_prints("so the servers reject EVENTS")
+        .assert_prints("$JS.API.STREAM.DELETE.USAGE");
 }
 
 #[test]
 fn a_user_that_is_gone_loses_its_login() {
-    let place = Place::with("pg");
+    let place = Fixture::with("pg");
     let role = "component pg role = ";
     let user = format!("component pg user = \"anna\"\n{role}");
     place.rename("minimal/settings.txt", role, &user);
     place.rename("minimal/README.md", "minimal", "shop");
     place
         .run("diff minimal --summary", 1)
-        .says("removed: anna; anna loses its login and its described privileges; ");
+        .assert_prints("removed: anna; anna loses its login and its described privileges; ");
 }
 
 #[test]
 fn a_database_does_not_get_another_locale_unasked() {
-    let place = Place::with("pg");
-    as_if_said(&place, "component pg database", "orders (locale de-DE)");
+    let place = Fixture::with("pg");
+    with_previous_setting(&place, "component pg database", "orders (locale de-DE)");
     place
         .run("gen", 1)
-        .says("error: data of minimal is in danger\n")
-        .says("an existing database keeps its locale");
+        .assert_prints("error: data of minimal is in danger\n")
+        .assert_prints("an existing database keeps its locale");
     let moving = "orders (source postgresql://mover@old.example.com/orders)";
-    as_if_said(&place, "component pg database", moving);
+    with_previous_setting(&place, "component pg database", moving);
     place.run("gen", 0);
 }
 
 #[test]
 fn another_debian_release_under_postgresql_is_refused_with_its_steps() {
-    let place = Place::with("pg");
+    let place = Fixture::with("pg");
     place.rename("minimal/settings.txt", "-bookworm", "-bullseye");
     let steps = "Change the operating system release of the image";
     place
         .run("gen", 1)
-        .says("bookworm sorts text differently from bullseye")
-        .says(steps);
+        .assert_prints("bookworm sorts text differently from bullseye")
+        .assert_prints(steps);
     assert!(
         place
             .read("minimal/book/hosts/components/pg.md")
             .contains(steps)
     );
-    place.run("gen --allow-danger=minimal", 0).says(steps);
+    place
+        .run("gen --allow-danger=minimal", 0)
+        .assert_prints(steps);
 }
 
 #[test]
 fn consent_counts_only_for_the_branch_that_gives_it() {
-    let place = Place::with("clickhouse");
+    let place = Fixture::with("clickhouse");
     // With secrets, it may have run.
     place.write("minimal/.env", "");
     let danger = || {
@@ -346,13 +360,13 @@ fn consent_counts_only_for_the_branch_that_gives_it() {
     };
     // The second time, main has the consent of the first.
     for reason in ["first", "second"] {
-        as_if_said(&place, "component clickhouse retention", "90d");
+        with_previous_setting(&place, "component clickhouse retention", "90d");
         place.commit();
         assert_eq!(danger()["allowed"], false);
         place.run("gen minimal", 1);
         place
             .run(&format!("gen minimal --allow-danger --reason {reason}"), 0)
-            .says("consent/minimal/clickhouse-retention-");
+            .assert_prints("consent/minimal/clickhouse-retention-");
         assert_eq!(danger()["reason"], reason);
     }
     place.run("gen --check", 0);

@@ -3,11 +3,11 @@
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt as _;
 
-use crate::place::Place;
+use crate::place::Fixture;
 
 /// What a command prints to standard error in a repository with these settings.
-fn said(settings: &str, typed: &str) -> String {
-    let place = Place::with("clickhouse small");
+fn stderr_of(settings: &str, typed: &str) -> String {
+    let place = Fixture::with("clickhouse small");
     place.write("../spec/lib.rs", "");
     place.write(
         "../Cargo.toml",
@@ -43,8 +43,8 @@ fn all_commands_follow_it_and_go_to_the_hosts_without_it() {
         (hosts, "status small --on local", "small on local"),
         ("default-target = 'k3s'", "logs small nothing", "k3s"),
     ] {
-        let said = said(settings, typed);
-        assert!(said.contains(target), "{settings}: {typed}: {said}");
+        let output = stderr_of(settings, typed);
+        assert!(output.contains(target), "{settings}: {typed}: {output}");
     }
 }
 
@@ -55,11 +55,11 @@ fn a_wrong_setting_stops_the_command() {
         ("default-target = 'host'", "there is no such target"),
         ("default-target = 'local'", "`local` cannot be the default"),
     ] {
-        let said = said(settings, "status small");
+        let output = stderr_of(settings, "status small");
         assert!(
-            said.contains(&format!("Cargo.toml: line 2: {why}")),
-            "{said}"
+            output.contains(&format!("Cargo.toml: line 2: {why}")),
+            "{output}"
         );
-        assert!(!said.contains("target: small"), "{said}");
+        assert!(!output.contains("target: small"), "{output}");
     }
 }

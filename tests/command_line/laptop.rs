@@ -49,7 +49,7 @@ impl Laptop {
 
     fn create_secrets(&self) {
         self.run("xtask secrets shop --on hosts", 1)
-            .says("MAIL_TOKEN");
+            .assert_prints("MAIL_TOKEN");
         self.ok("echo token | xtask secrets set shop mail-token; xtask secrets shop --on hosts");
     }
 
@@ -61,7 +61,7 @@ impl Laptop {
         assert_eq!(self.ok(unreadable).out, "");
         for file in ["ca.crt", "tls.crt"] {
             self.ok(&format!("openssl x509 -noout -text -in {MEMBER}/{file}"))
-                .says("ecdsa-with-SHA256");
+                .assert_prints("ecdsa-with-SHA256");
         }
 
         self.ok(r#"find generated -type d | while read -r folder; do
@@ -69,12 +69,13 @@ impl Laptop {
         done"#);
         self.ok("xtask gen --check; xtask gen; xtask diff --base HEAD")
             .hides("DS_Store");
-        self.ok("xtask secrets shop --on hosts").says(" 0 created");
+        self.ok("xtask secrets shop --on hosts")
+            .assert_prints(" 0 created");
         self.run("xtask rollout shop --plan", 1)
-            .says("node-1")
+            .assert_prints("node-1")
             .hides("not committed");
         self.run("touch generated/shop/notes; xtask rollout shop --plan", 1)
-            .says("has 1 file that is not committed");
+            .assert_prints("has 1 file that is not committed");
     }
 }
 
@@ -105,7 +106,9 @@ fn a_certificate_that_is_not_as_requested_is_discarded() {
             "#!/bin/sh\n[ $1 != ca ] || set -- \"$@\" {option}\nexec real-openssl \"$@\"\n"
         );
         std::fs::write(laptop.0.path().join("bin/openssl"), script).unwrap();
-        laptop.run("xtask secrets shop --on hosts", 1).says(why);
+        laptop
+            .run("xtask secrets shop --on hosts", 1)
+            .assert_prints(why);
         assert_eq!(laptop.ok("find generated -name '*.crt'").out, "");
     }
 }

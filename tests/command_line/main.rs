@@ -20,12 +20,12 @@ mod writing;
 
 use std::process::{Command, Stdio};
 
-use crate::place::{CONFIG, End, Place};
+use crate::place::{CONFIG, End, Fixture};
 use crate::secrets::STORE;
 
 #[test]
 fn wrong_use_ends_with_2() {
-    let place = Place::empty();
+    let place = Fixture::empty();
     place.run("", 2);
     place.run("gne", 2);
     place.run("gen --reason", 2);
@@ -44,14 +44,14 @@ fn wrong_use_ends_with_2() {
     ] {
         place
             .run(command, 2)
-            .says("there is no cluster `minmal`; did you mean `minimal`?");
+            .assert_prints("there is no cluster `minmal`; did you mean `minimal`?");
     }
     assert!(!place.dir().exists());
 }
 
 #[test]
 fn a_closed_pipe_is_no_failure() {
-    let place = Place::empty();
+    let place = Fixture::empty();
     let mut child = place
         .command("options --format markdown")
         .stdout(Stdio::piped())
@@ -66,18 +66,18 @@ fn a_closed_pipe_is_no_failure() {
 
 #[test]
 fn colours_are_for_terminals() {
-    let place = Place::with("clickhouse");
+    let place = Fixture::with("clickhouse");
     place.run("gen", 0).hides("\u{1b}[");
     let mut forced = place.command("gen");
     forced.env("CLICOLOR_FORCE", "1").env_remove("NO_COLOR");
-    End::of(&mut forced, 0).says("\u{1b}[");
+    End::of(&mut forced, 0).assert_prints("\u{1b}[");
     forced.env("NO_COLOR", "1").env_remove("CLICOLOR_FORCE");
     End::of(&mut forced, 0).hides("\u{1b}[");
 }
 
 #[test]
 fn a_good_description_has_no_finding() {
-    let place = Place::empty();
+    let place = Fixture::empty();
     place.run("check", 0);
     let end = place.run("check --message-format json", 0);
     for line in end.out.lines() {
@@ -89,17 +89,17 @@ fn a_good_description_has_no_finding() {
 
 #[test]
 fn warnings_fail_on_request_unless_they_are_accepted() {
-    let place = Place::empty();
+    let place = Fixture::empty();
     let run = |how, typed, code| End::of(place.command(typed).env("OPEN", how), code);
-    run("plain", "check", 0).says("L0114");
-    run("plain", "check --deny-warnings", 1).says("--deny-warnings refuses 1 warning");
-    run("plain", "check --deny-warnings --message-format json", 1).says("L0114");
-    run("accepted", "check --deny-warnings --accepted", 0).says("a public demo");
+    run("plain", "check", 0).assert_prints("L0114");
+    run("plain", "check --deny-warnings", 1).assert_prints("--deny-warnings refuses 1 warning");
+    run("plain", "check --deny-warnings --message-format json", 1).assert_prints("L0114");
+    run("accepted", "check --deny-warnings --accepted", 0).assert_prints("a public demo");
 }
 
 #[test]
 fn rules_are_explained() {
-    let place = Place::empty();
+    let place = Fixture::empty();
     let list = place.run("explain", 0).out;
     let codes: Vec<&str> = list
         .lines()
@@ -110,20 +110,20 @@ fn rules_are_explained() {
         let small = code.to_lowercase();
         place
             .run(&format!("explain {small}"), 0)
-            .says(code)
-            .says("source");
+            .assert_prints(code)
+            .assert_prints("source");
     }
     place
         .run("explain L0O01", 2)
-        .says("there is no rule `L0O01`; did you mean L0");
+        .assert_prints("there is no rule `L0O01`; did you mean L0");
     place
         .run("explain quorum", 2)
-        .says("`cargo xtask explain` lists every rule");
+        .assert_prints("`cargo xtask explain` lists every rule");
 }
 
 #[test]
 fn generated_files_are_explained() {
-    let place = Place::with("nats local");
+    let place = Fixture::with("nats local");
     // From where one stands, from the generated directory, and by its full name.
     for path in [
         format!("generated/{CONFIG}"),
@@ -131,8 +131,8 @@ fn generated_files_are_explained() {
         place.path(CONFIG).display().to_string(),
     ] {
         End::of(place.command("explain").arg(path), 0)
-            .says("nats-1 on node-1")
-            .says("comes from component nats (nats), tests/command_line/program.rs:")
+            .assert_prints("nats-1 on node-1")
+            .assert_prints("comes from component nats (nats), tests/command_line/program.rs:")
             .hides("nats-2");
     }
     let compose = "minimal/local/docker-compose.nats-cluster.yml";
@@ -140,25 +140,25 @@ fn generated_files_are_explained() {
     let line = text.lines().position(|line| line == "  nats-2:").unwrap() + 2;
     place
         .run(&format!("explain {compose}:{line}"), 0)
-        .says("nats-2 on node-2")
+        .assert_prints("nats-2 on node-2")
         .hides("nats-1 on");
     place
         .run(&format!("explain {compose}:0"), 2)
-        .says("counted from 1");
+        .assert_prints("counted from 1");
     place
         .run(&format!("explain {compose}:99999"), 2)
-        .says("there is no line");
+        .assert_prints("there is no line");
     place
         .run("explain minimal/local/docker-compose.nats-clster.yml", 2)
-        .says("did you mean minimal/local/docker-compose.nats-cluster.yml?");
+        .assert_prints("did you mean minimal/local/docker-compose.nats-cluster.yml?");
     place
         .run("explain ../spec/lib.rs", 2)
-        .says("is not a file that `gen` writes");
+        .assert_prints("is not a file that `gen` writes");
 }
 
 #[test]
 fn the_manual_has_every_option() {
-    let place = Place::empty();
+    let place = Fixture::empty();
     let list = place.run("options", 0).out;
     for built_in in lurus_spec::product::BUILT_IN {
         assert!(list.contains(built_in.manual.kind));
@@ -175,16 +175,20 @@ fn the_manual_has_every_option() {
                 built_in.manual.kind
             );
         }
-        page.says("\n.on(");
+        page.assert_prints("\n.on(");
     }
-    place.run("options natz", 2).says("did you mean `nats`?");
+    place
+        .run("options natz", 2)
+        .assert_prints("did you mean `nats`?");
     let document = place.run("options nats --format markdown", 0);
-    document.says("\n| `.client_port(4222)` | 4222 | a new container | ");
+    document.assert_prints("\n| `.client_port(4222)` | 4222 | a new container | ");
 }
 
 #[test]
 fn the_picture_has_every_workload() {
-    let picture = Place::empty_with("nats local").run("graph minimal", 0).out;
+    let picture = Fixture::empty_with("nats local")
+        .run("graph minimal", 0)
+        .out;
     assert!(picture.starts_with("flowchart LR\n"));
     for line in [
         "w_nats[\"nats<br/>3 members\"]",
@@ -192,7 +196,7 @@ fn the_picture_has_every_workload() {
     ] {
         assert!(picture.contains(line), "{picture}");
     }
-    let image = Place::empty_with("nats local")
+    let image = Fixture::empty_with("nats local")
         .run("graph minimal --svg", 0)
         .out;
     assert!(image.contains(">nats-1<") && image.ends_with("</svg>\n"));
@@ -200,22 +204,26 @@ fn the_picture_has_every_workload() {
 
 #[test]
 fn a_cluster_is_not_started_stale_or_without_an_engine() {
-    let place = Place::empty_with("nats local");
-    place.run("up minimal", 1).says("run `cargo xtask diff`");
-    place.run("down minimal", 1).says("run `cargo xtask gen`");
+    let place = Fixture::empty_with("nats local");
+    place
+        .run("up minimal", 1)
+        .assert_prints("run `cargo xtask diff`");
+    place
+        .run("down minimal", 1)
+        .assert_prints("run `cargo xtask gen`");
     place.run("gen", 0);
     // A comparison that could not be made ends with 2.
     for (command, code) in [("up", 1), ("down", 1), ("status --on local", 2), ("e2e", 1)] {
         let mut without = place.command(&format!("{command} minimal"));
         End::of(without.env("PATH", place.root.path()), code)
-            .says("there is no `docker` on the PATH: install");
+            .assert_prints("there is no `docker` on the PATH: install");
     }
     assert!(!place.path(STORE).exists());
 }
 
 #[test]
 fn e2e_skips_a_cluster_without_local_unless_it_is_named() {
-    let place = Place::empty_with("clickhouse small");
+    let place = Fixture::empty_with("clickhouse small");
     let run = |line: &str, code| {
         let mut command = place.command(line);
         End::of(
@@ -225,15 +233,15 @@ fn e2e_skips_a_cluster_without_local_unless_it_is_named() {
     };
     run("gen", 0);
     run("e2e", 1)
-        .says("skipped: minimal is not described for local")
-        .says("there is no `docker` on the PATH");
-    run("e2e minimal", 2).says("remove its `.without_target(\"local\")`");
+        .assert_prints("skipped: minimal is not described for local")
+        .assert_prints("there is no `docker` on the PATH");
+    run("e2e minimal", 2).assert_prints("remove its `.without_target(\"local\")`");
 }
 
 /// For minutes, a program was built for it when the first certificate came.
 #[test]
 fn a_provided_certificate_is_checked_without_cargo() {
-    let place = Place::empty();
+    let place = Fixture::empty();
     // Unlike the small clusters, the sample ones have certificates, whose files are looked at.
     for file in ["tls.crt", "tls.key"] {
         place.write(
@@ -244,12 +252,12 @@ fn a_provided_certificate_is_checked_without_cargo() {
     let mut secrets = Command::new(env!("CARGO_BIN_EXE_sample"));
     secrets.arg("--generated").arg(place.dir());
     secrets.args(["secrets", "minimal"]).env("CARGO", "false");
-    End::of(&mut secrets, 1).says("tls.crt is not a complete PEM file");
+    End::of(&mut secrets, 1).assert_prints("tls.crt is not a complete PEM file");
 }
 
 #[test]
 fn every_command_has_a_help_with_an_example() {
-    let place = Place::empty();
+    let place = Fixture::empty();
     let help = place.run("--help", 0).out;
     let commands: Vec<&str> = help
         .split("\n\n")
@@ -262,7 +270,7 @@ fn every_command_has_a_help_with_an_example() {
         let text = format!("  cargo xtask {command}");
         place
             .run(&format!("{command} --help"), 0)
-            .says("Example")
-            .says(&text);
+            .assert_prints("Example")
+            .assert_prints(&text);
     }
 }

@@ -8,7 +8,7 @@ use std::process::Command;
 use std::sync::{Mutex, PoisonError};
 
 /// A directory of generated files of its own.
-pub(crate) struct Place {
+pub(crate) struct Fixture {
     pub(crate) root: tempfile::TempDir,
     parts: &'static str,
 }
@@ -18,38 +18,38 @@ pub(crate) struct End {
     /// To its standard output.
     pub(crate) out: String,
     /// To its standard output, and then to its standard error.
-    pub(crate) said: String,
+    pub(crate) output: String,
 }
 
-impl Place {
-    pub(crate) fn empty() -> Place {
-        Place::empty_with("")
+impl Fixture {
+    pub(crate) fn empty() -> Fixture {
+        Fixture::empty_with("")
     }
 
-    /// Like [`Place::with`], before `gen`.
-    pub(crate) fn empty_with(parts: &'static str) -> Place {
-        Place {
+    /// Like [`Fixture::with`], before `gen`.
+    pub(crate) fn empty_with(parts: &'static str) -> Fixture {
+        Fixture {
             parts,
             root: tempfile::tempdir().unwrap(),
         }
     }
 
     /// With the files of every cluster.
-    pub(crate) fn fresh() -> Place {
-        Place::with("")
+    pub(crate) fn fresh() -> Fixture {
+        Fixture::with("")
     }
 
     /// With the files of `minimal` on hosts, and of only these parts: the stores `pg`, `redis`, `nats` and `clickhouse`,
     /// the targets `local` and `k3s`, and the cluster `small`. Each command compiles them again.
-    pub(crate) fn with(parts: &'static str) -> Place {
-        static WRITTEN: Mutex<BTreeMap<&str, Place>> = Mutex::new(BTreeMap::new());
-        let mut all = WRITTEN.lock().unwrap_or_else(PoisonError::into_inner);
+    pub(crate) fn with(parts: &'static str) -> Fixture {
+        static GENERATED: Mutex<BTreeMap<&str, Fixture>> = Mutex::new(BTreeMap::new());
+        let mut all = GENERATED.lock().unwrap_or_else(PoisonError::into_inner);
         let written = all.entry(parts).or_insert_with(|| {
-            let place = Place::empty_with(parts);
+            let place = Fixture::empty_with(parts);
             place.run("gen", 0);
             place
         });
-        let place = Place::empty_with(parts);
+        let place = Fixture::empty_with(parts);
         for entry in walkdir::WalkDir::new(written.dir()) {
             let entry = entry.unwrap();
             let inside = entry.path().strip_prefix(written.dir()).unwrap();
@@ -127,22 +127,25 @@ impl End {
     pub(crate) fn of(command: &mut Command, code: i32) -> End {
         let output = command.output().unwrap();
         let out = String::from_utf8(output.stdout).unwrap();
-        let said = out.clone() + &String::from_utf8(output.stderr).unwrap();
-        assert_eq!(output.status.code(), Some(code), "{said}");
-        End { out, said }
+        let printed = out.clone() + &String::from_utf8(output.stderr).unwrap();
+        assert_eq!(output.status.code(), Some(code), "{printed}");
+        End {
+            out,
+            output: printed,
+        }
     }
 
     #[track_caller]
-    pub(crate) fn says(self, text: &str) -> End {
-        let said = &self.said;
-        assert!(said.contains(text), "`{text}` is not in:\n{said}");
+    pub(crate) fn assert_prints(self, text: &str) -> End {
+        let output = &self.output;
+        assert!(output.contains(text), "`{text}` is not in:\n{output}");
         self
     }
 
     #[track_caller]
     pub(crate) fn hides(self, text: &str) -> End {
-        let said = &self.said;
-        assert!(!said.contains(text), "`{text}` is in:\n{said}");
+        let output = &self.output;
+        assert!(!output.contains(text), "`{text}` is in:\n{output}");
         self
     }
 }
@@ -151,12 +154,15 @@ pub(crate) const DIGESTS: &str = "../.generated.lock";
 pub(crate) const CONFIG: &str = "minimal/local/config/nats-1/nats/nats.conf";
 
 /// Makes the committed files those of a description that said something else of one setting.
-pub(crate) fn as_if_said(place: &Place, setting: &str, said: &str) -> String {
+pub(crate) fn with_previous_setting(place: &Fixture, setting: &str, output: &str) -> String {
     let path = "minimal/settings.txt";
     let recorded = place.read(path);
     let begin = format!("{setting} = ");
     let line = recorded.lines().find(|line| line.starts_with(&begin));
     let line = line.unwrap_or_else(|| panic!("nothing is said of {setting}"));
-    place.write(path, &recorded.replace(line, &format!("{begin}\"{said}\"")));
+    place.write(
+        path,
+        &recorded.replace(line, &format!("{begin}\"{output}\"")),
+    );
     line[begin.len()..].trim_matches('"').to_owned()
 }

@@ -4,18 +4,18 @@ use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt as _;
 use std::process::{Command, Stdio};
 
-use crate::place::{End, Place};
+use crate::place::{End, Fixture};
 
 /// Notes its arguments. A file tells it to fail, or to kill the command first.
 const STEP: &str = r#"if [ -e "kill.$1" ]; then rm "kill.$1"; until [ -s pid ]; do sleep 0.1; done; kill -9 "$(cat pid)"; exit 1; fi
 [ ! -e "fail.$1" ] || { echo "$1 is impossible"; exit 1; }
 printf '%s\n' "$* in $MEMBER" >>steps"#;
 
-struct Bank(Place);
+struct Bank(Fixture);
 
 impl Bank {
     fn new() -> Self {
-        let bank = Self(Place::empty());
+        let bank = Self(Fixture::empty());
         fs::create_dir(bank.0.dir()).unwrap();
         for tool in ["docker", "kubectl", "ssh", "sudo", "timeout"] {
             let path = format!("../tools/{tool}");
@@ -83,12 +83,12 @@ fn a_killed_restore_resumes_with_the_same_values_and_repeats_no_step() {
 
         for other in [RESTORE, "switchover bank --yes", "backup bank"] {
             bank.run(&format!("{other} --on {on}"), 1)
-                .says("of ledger is unfinished")
-                .says("--to '10 minutes ago'");
+                .assert_prints("of ledger is unfinished")
+                .assert_prints("--to '10 minutes ago'");
         }
         End::of(&mut restore(), 0)
-            .says("resuming")
-            .says("ledger is back to 2020-01-01 11:58:00 UTC")
+            .assert_prints("resuming")
+            .assert_prints("ledger is back to 2020-01-01 11:58:00 UTC")
             .hides("will be lost");
         let steps = bank.steps();
         let values = steps
@@ -112,7 +112,7 @@ fn a_killed_restore_resumes_with_the_same_values_and_repeats_no_step() {
 #[test]
 fn nothing_changes_before_the_checks_and_the_name() {
     let bank = Bank::new();
-    for (typed, code, says) in [
+    for (typed, code, expected) in [
         (
             "--to 2020-01-01T12:00Z --plan",
             0,
@@ -138,9 +138,10 @@ fn nothing_changes_before_the_checks_and_the_name() {
         ),
         ("web --to now", 2, "name ledger"),
     ] {
-        bank.run(&format!("restore bank {typed}"), code).says(says);
+        bank.run(&format!("restore bank {typed}"), code)
+            .assert_prints(expected);
     }
-    for (file, says) in [
+    for (file, expected) in [
         ("no-backup", "nothing was changed: no backup is that old"),
         ("down.node-1", "node-1 does not answer"),
         ("node-2/bank.state/lock/by", "being changed by a colleague"),
@@ -149,7 +150,9 @@ fn nothing_changes_before_the_checks_and_the_name() {
         ("fail.erase", "erase is impossible"),
     ] {
         bank.write(file, "a colleague\n");
-        bank.run(RESTORE, 1).says(says).hides("unfinished");
+        bank.run(RESTORE, 1)
+            .assert_prints(expected)
+            .hides("unfinished");
         bank.remove(file);
     }
     assert_eq!(bank.steps(), "");
@@ -166,7 +169,7 @@ fn an_unfinished_restore_is_reported_until_it_is_abandoned() {
     bank.run(&format!("{RESTORE} --on local"), 1);
     for command in ["status bank --on local", "up bank"] {
         bank.run(command, 1)
-            .says("unfinished (2 of 4 steps; next: load it)");
+            .assert_prints("unfinished (2 of 4 steps; next: load it)");
     }
     bank.run(&format!("{RESTORE} --on local --abandon"), 0);
     bank.run("status bank --on local", 1).hides("unfinished");
@@ -187,7 +190,7 @@ fn a_restore_that_was_abandoned_with_stopped_members_is_remembered() {
             &format!("{restore} --abandon"),
         ] {
             bank.run(command, 1)
-                .says("was abandoned after 1 of 2 steps");
+                .assert_prints("was abandoned after 1 of 2 steps");
         }
         bank.remove("fail.overwrite");
         bank.run(&way_out, 0);
@@ -205,12 +208,13 @@ fn an_abandoned_restore_with_unknown_steps_keeps_members_stopped() {
     let path = "../target/lurus/procedures/bank/procedure";
     let reworded = bank.0.read(path).replace("overwrite it", "replace it");
     bank.0.write(path, &reworded);
-    bank.run(&format!("{restore} --plan"), 0).says("resuming");
+    bank.run(&format!("{restore} --plan"), 0)
+        .assert_prints("resuming");
     // As an earlier release would have written it.
     bank.0.write(path, &reworded.replace("records", "ignored"));
-    bank.run(restore, 1).says("has other steps");
+    bank.run(restore, 1).assert_prints("has other steps");
     bank.run(&format!("{restore} --abandon"), 0);
-    bank.run("up bank", 1).says("was abandoned");
+    bank.run("up bank", 1).assert_prints("was abandoned");
     bank.remove("fail.overwrite");
     bank.run(restore, 0);
     bank.run("status bank --on local", 1).hides("abandoned");
@@ -235,7 +239,9 @@ fn a_restore_that_is_resumed_after_its_overwrite_lifts_the_guard() {
 fn a_step_that_finds_no_primary_leaves_nothing_to_resume() {
     let bank = Bank::new();
     bank.write("primary", "none");
-    bank.run(RESTORE, 1).says("no primary").hides("unfinished");
+    bank.run(RESTORE, 1)
+        .assert_prints("no primary")
+        .hides("unfinished");
 }
 
 #[test]
@@ -246,12 +252,12 @@ fn a_site_is_not_restored_with_a_new_key_unasked() {
     run("gen bank", 0);
     bank.0.write("bank/.env", "# Written from memory.\n");
     run(restore, 1)
-        .says("DATA_KEY=…")
-        .says("`cargo xtask secrets bank --allow-danger`");
+        .assert_prints("DATA_KEY=…")
+        .assert_prints("`cargo xtask secrets bank --allow-danger`");
     assert!(!bank.0.read("bank/.env").contains("DATA_KEY"));
-    run("secrets bank --allow-danger", 0).says("DATA_KEY is new");
+    run("secrets bank --allow-danger", 0).assert_prints("DATA_KEY is new");
     run("secrets bank", 0).hides("DATA_KEY is new");
-    run(&format!("{restore} --plan"), 0).says("DATA_KEY of this clone has to be");
+    run(&format!("{restore} --plan"), 0).assert_prints("DATA_KEY of this clone has to be");
 }
 
 #[test]
@@ -325,10 +331,10 @@ fn a_dump_is_a_new_private_file_that_is_complete_or_missing() {
     dump(1);
     assert!(!file.exists());
     bank.remove("unreadable");
-    dump(0).says("8 bytes");
+    dump(0).assert_prints("8 bytes");
     assert_eq!(fs::read_to_string(&file).unwrap(), "entries\n");
     assert_eq!(file.metadata().unwrap().permissions().mode() & 0o777, 0o600);
-    dump(2).says("it exists");
+    dump(2).assert_prints("it exists");
 }
 
 #[test]
@@ -336,8 +342,8 @@ fn a_destructive_step_that_fails_halfway_stays_unfinished() {
     let bank = Bank::new();
     bank.write("fail.second", "");
     bank.run("run bank purge --confirm bank", 1)
-        .says("unfinished");
-    bank.run("backup bank", 1).says("unfinished");
+        .assert_prints("unfinished");
+    bank.run("backup bank", 1).assert_prints("unfinished");
 }
 
 #[test]
@@ -350,7 +356,7 @@ fn a_journal_that_appears_after_the_plan_is_not_overwritten() {
         bank.remove(&format!("node-{number}/bank.state/procedure"));
     }
     bank.write("meanwhile", "cp journal node-1/bank.state/procedure");
-    bank.run(RESTORE, 1).says("has run meanwhile");
+    bank.run(RESTORE, 1).assert_prints("has run meanwhile");
     assert_eq!(bank.steps().matches("erase").count(), 1);
 }
 
@@ -372,12 +378,13 @@ fn a_copy_needs_both_ends_and_spares_production() {
     let bank = Bank::new();
     bank.write("scrub.sql", "SET a = 'b';\n-- $c");
     bank.run("copy bank-staging bank --no-scrub --confirm bank", 2)
-        .says("did you mean `cargo xtask copy bank bank-staging`");
+        .assert_prints("did you mean `cargo xtask copy bank bank-staging`");
     bank.run("copy bank bank --no-scrub --overwrite-production", 2)
-        .says("both the source");
-    bank.run("copy bank local --yes", 2).says("--scrub");
+        .assert_prints("both the source");
+    bank.run("copy bank local --yes", 2)
+        .assert_prints("--scrub");
     bank.run("copy bank bank-staging --no-scrub --yes", 2)
-        .says("--confirm bank-staging");
+        .assert_prints("--confirm bank-staging");
     bank.write("unreadable", "");
     bank.run("copy bank local --scrub scrub.sql --yes", 1);
     bank.remove("unreadable");
@@ -393,13 +400,14 @@ fn a_copy_needs_both_ends_and_spares_production() {
 #[test]
 fn each_command_runs_its_procedure() {
     let bank = Bank::new();
-    bank.run("backup bank --list", 0).says("two backups");
+    bank.run("backup bank --list", 0)
+        .assert_prints("two backups");
     // Nothing but the store's own lines may reach a program that reads them.
     let list = bank.run("backup bank --list --message-format json", 0);
     assert_eq!(list.out, "two backups json\n");
     bank.run("backup bank --message-format json", 2);
     bank.run("run bank", 0)
-        .says("cargo xtask run bank audit ledger --set year=YEAR");
+        .assert_prints("cargo xtask run bank audit ledger --set year=YEAR");
     for typed in [
         "backup bank --plan",
         "backup bank",
@@ -413,28 +421,30 @@ fn each_command_runs_its_procedure() {
         "backup in ledger-1\ntest in ledger-1\naudit 2020 in ledger-1\n"
     );
     bank.write("fail.backup", "");
-    bank.run("backup bank", 1).says("backup is impossible");
+    bank.run("backup bank", 1)
+        .assert_prints("backup is impossible");
 }
 
 #[test]
 fn a_switchover_is_verified() {
     let bank = Bank::new();
     bank.run("switchover bank --to ledger-2", 0)
-        .says("nothing to do");
+        .assert_prints("nothing to do");
     bank.run("switchover bank ledger-3", 2)
-        .says("steps down: ledger-2");
+        .assert_prints("steps down: ledger-2");
     bank.write("stubborn", "");
-    bank.run("switchover bank --yes", 1).says("no other member");
+    bank.run("switchover bank --yes", 1)
+        .assert_prints("no other member");
     bank.remove("stubborn");
     bank.run("switchover bank --yes", 0)
-        .says("ledger-1 is the primary now");
+        .assert_prints("ledger-1 is the primary now");
 }
 
 #[test]
 fn only_services_are_stopped_and_started() {
     let bank = Bank::new();
     bank.run("stop bank ledger --yes", 2)
-        .says("not one of your services");
+        .assert_prints("not one of your services");
     bank.run("stop bank web --yes", 0);
     assert!(bank.steps().ends_with(" stop web-1\n"));
     bank.run("start bank web --yes", 0);

@@ -32,7 +32,7 @@ fn clusters() -> Vec<Cluster> {
     }
 }
 
-/// Whether the test has asked for this store, target or cluster with `Place::with`.
+/// Whether the test has asked for this store, target or cluster with `Fixture::with`.
 fn has(part: &str) -> bool {
     let parts = std::env::var("PARTS").unwrap_or_default();
     parts.is_empty() || parts.split(' ').any(|asked| asked == part)

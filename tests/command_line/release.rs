@@ -65,11 +65,11 @@ fn a_release_on_three_hosts_makes_at_most_30_calls_in_sequence() {
             }
         }
     });
-    let said = rig.0.read("../said");
-    assert!(status.success(), "{said}");
+    let printed = rig.0.read("../said");
+    assert!(status.success(), "{printed}");
     assert_eq!(rig.changes().matches(" up -d --no-deps web-").count(), 3);
     for step in ["the migration of web", "web-3 has not crashed"] {
-        assert!(said.contains(step), "{said}");
+        assert!(printed.contains(step), "{printed}");
     }
     let calls = rig.0.read("../calls");
     for (word, count) in [("nginx.sh drain ", 9), ("nginx.sh enable ", 9)] {

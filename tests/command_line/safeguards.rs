@@ -8,14 +8,14 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::process::Command;
 
 use self::Cell::{Anyway, NoHosts, Refuses, Spares, Waits, Waives};
-use crate::place::Place;
+use crate::place::Fixture;
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Trouble {
     UnfinishedRestore,
     AbandonedRestore,
     Maintenance,
-    SilentPeer,
+    UnresponsivePeer,
     StoppedPeer,
     /// pg-3 runs, and Docker calls it healthy, but it does not replicate.
     FailingPeer,
@@ -27,7 +27,7 @@ const TROUBLES: [Trouble; 7] = [
     Trouble::UnfinishedRestore,
     Trouble::AbandonedRestore,
     Trouble::Maintenance,
-    Trouble::SilentPeer,
+    Trouble::UnresponsivePeer,
     Trouble::StoppedPeer,
     Trouble::FailingPeer,
     Trouble::UnansweredPeer,
@@ -87,7 +87,7 @@ const JOURNAL: &str = r#"{"began":"2027-01-01 10:00:00","id":"restore pg","title
 const HOSTS: [&str; 3] = ["node-1", "node-2", "node-3"];
 
 /// `shop`, deployed on mock hosts. pg-1 is the primary.
-pub(crate) struct Rig(pub(crate) Place, &'static str);
+pub(crate) struct Rig(pub(crate) Fixture, &'static str);
 
 impl Rig {
     fn new() -> Self {
@@ -96,7 +96,7 @@ impl Rig {
 
     /// With the clusters that `program.rs` describes for this variable.
     pub(crate) fn of(variable: &'static str) -> Self {
-        let rig = Self(Place::empty(), variable);
+        let rig = Self(Fixture::empty(), variable);
         fs::create_dir(rig.0.dir()).unwrap();
         for tool in "curl df docker getent hostname ip nft ssh sshd sudo systemctl".split(' ') {
             let path = format!("../tools/{tool}");
@@ -114,8 +114,8 @@ impl Rig {
         );
         assert!(variable != "RELEASE" || rig.run(certificate).0);
         for typed in ["gen", "secrets shop"] {
-            let (is_done, said) = rig.run(rig.0.command(typed));
-            assert!(is_done, "{said}");
+            let (is_done, output) = rig.run(rig.0.command(typed));
+            assert!(is_done, "{output}");
         }
         // What `docker compose config` makes of the files of `local`.
         let mut services = serde_json::Map::new();
@@ -155,8 +155,8 @@ impl Rig {
     /// Whether it has succeeded, and what it has printed.
     fn run(&self, command: Command) -> (bool, String) {
         let output = self.inside(command).output().unwrap();
-        let said = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
-        (output.status.success(), said)
+        let printed = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+        (output.status.success(), printed)
     }
 
     /// Does some work while the rig has these files.
@@ -287,7 +287,7 @@ impl Trouble {
                 ));
                 files
             }
-            Self::SilentPeer => flags("down", "node-3"),
+            Self::UnresponsivePeer => flags("down", "node-3"),
             Self::StoppedPeer => flags("stopped", "pg-3"),
             Self::FailingPeer => Vec::new(),
             Self::UnansweredPeer => flags("unanswered", "pg-3"),
@@ -344,35 +344,39 @@ fn what_does_not_answer_is_neither_serving_nor_down() {
         ("node-2 node-3", "restart shop web-1"),
         ("node-1 node-2 node-3", "rollout shop"),
     ] {
-        let (is_planned, said) = plan(silent, typed);
+        let (is_planned, output) = plan(silent, typed);
         assert!(
-            !is_planned && said.contains("may be the only member of web"),
-            "{said}"
+            !is_planned && output.contains("may be the only member of web"),
+            "{output}"
         );
-        let (is_planned, said) = plan(silent, &format!("{typed} --anyway"));
+        let (is_planned, output) = plan(silent, &format!("{typed} --anyway"));
         assert!(
-            is_planned && said.contains("`--anyway` waives outage: "),
-            "{said}"
+            is_planned && output.contains("`--anyway` waives outage: "),
+            "{output}"
         );
     }
     let down = flags("down", "node-1 node-2 node-3");
-    let (_, said) = rig.with(&down, || rig.run(rig.0.command("status shop")));
-    assert!(said.contains("error: no host of shop answers"), "{said}");
+    let (_, output) = rig.with(&down, || rig.run(rig.0.command("status shop")));
+    assert!(
+        output.contains("error: no host of shop answers"),
+        "{output}"
+    );
 
-    let (is_planned, said) = plan("node-2 node-3", "rollout shop");
-    let turn = |number| {
-        said.find(&format!("web-{number} on node-{number}"))
-            .expect(&said)
+    let (is_planned, output) = plan("node-2 node-3", "rollout shop");
+    let position_of = |number| {
+        output
+            .find(&format!("web-{number} on node-{number}"))
+            .expect(&output)
     };
     assert!(
-        is_planned && turn(2) < turn(1) && turn(3) < turn(1),
-        "{said}"
+        is_planned && position_of(2) < position_of(1) && position_of(3) < position_of(1),
+        "{output}"
     );
 }
 
 #[test]
 fn every_command_has_a_row_or_changes_no_cluster() {
-    let help = Place::empty().run("--help", 0).out;
+    let help = Fixture::empty().run("--help", 0).out;
     let listed = help.lines().take_while(|line| *line != "Options:");
     let commands = listed.filter_map(|line| line.strip_prefix("  ")?.split(' ').next());
     let rows = TABLE
@@ -395,11 +399,11 @@ fn an_upgrade_ends_with_each_leftover_and_its_command() {
     );
     assert!(rig.run(older).0);
     let left = "role anna has DELETE, which is not described\tpsql -c REVOKE\n";
-    let (is_done, said) = rig.with(&[("differences".to_owned(), left.to_owned())], || {
+    let (is_done, output) = rig.with(&[("differences".to_owned(), left.to_owned())], || {
         rig.run(rig.0.command("rollout shop --yes"))
     });
-    assert!(is_done, "{said}");
-    let (_, end) = said.split_once("not as described: ").expect(&said);
-    assert!(end.contains("pg: role anna has DELETE"), "{said}");
-    assert!(end.contains("psql -c REVOKE"), "{said}");
+    assert!(is_done, "{output}");
+    let (_, end) = output.split_once("not as described: ").expect(&output);
+    assert!(end.contains("pg: role anna has DELETE"), "{output}");
+    assert!(end.contains("psql -c REVOKE"), "{output}");
 }

@@ -10,7 +10,7 @@ use std::fs;
 use std::path::PathBuf;
 use std::process::Command;
 
-use crate::place::{End, Place};
+use crate::place::{End, Fixture};
 
 const STORE: &str = "shop/.env";
 const COPY: &str = "shop/hosts/node-1/.env";
@@ -19,14 +19,14 @@ const TOKEN: &str = "it's \"$HOME\" 密码: #1\\";
 
 /// A clone, and the home folder of its owner. In its shell, `xtask` is the program, and no host answers until [`Laptop::deploy`].
 struct Laptop {
-    place: Place,
+    fixture: Fixture,
     home: tempfile::TempDir,
 }
 
 impl Laptop {
     fn empty() -> Self {
-        let (place, home) = (Place::empty(), tempfile::tempdir().unwrap());
-        let clone = Self { place, home };
+        let (fixture, home) = (Fixture::empty(), tempfile::tempdir().unwrap());
+        let clone = Self { fixture, home };
         clone.ok("cp \"$CARGO_MANIFEST_DIR/command_line/sealed/ssh.sh\" ~/ssh");
         // Members settle at once.
         clone.ok("chmod +x ~/ssh; ln -s ssh ~/sleep");
@@ -54,26 +54,26 @@ impl Laptop {
         );
         first
             .ok("xtask secrets seal shop; commit")
-            .says("for first");
+            .assert_prints("for first");
         first
     }
 
     /// A clone of this one, whose owner is no reader.
-    fn stranger(&self) -> Self {
+    fn non_reader(&self) -> Self {
         let other = Self::with_key();
         other.ok(&format!("git clone -q {} .", self.path("").display()));
         other
     }
 
     fn colleague(&self) -> Self {
-        let other = self.stranger();
+        let other = self.non_reader();
         let key = other.public_key();
         self.ok(&format!(
             "xtask secrets add-reader shop second '{key}'; commit"
         ));
         other
             .ok("git pull -q; xtask secrets shop --on hosts")
-            .says(" 0 created");
+            .assert_prints(" 0 created");
         other
     }
 
@@ -94,7 +94,7 @@ impl Laptop {
     }
 
     fn value(&self, name: &str) -> String {
-        self.place.values(STORE)[name].clone()
+        self.fixture.values(STORE)[name].clone()
     }
 
     fn public_key(&self) -> String {
@@ -103,7 +103,7 @@ impl Laptop {
     }
 
     fn path(&self, path: &str) -> PathBuf {
-        self.place.root.path().join(path)
+        self.fixture.root.path().join(path)
     }
 
     /// Runs a script, which ends with this code and prints no secret.
@@ -132,9 +132,9 @@ impl Laptop {
         let end = End::of(&mut shell, code)
             .hides("PRIVATE KEY")
             .hides("AGE-SECRET-KEY");
-        let stored = self.place.path(STORE).exists();
+        let stored = self.fixture.path(STORE).exists();
         let values = match stored {
-            true => self.place.values(STORE),
+            true => self.fixture.values(STORE),
             false => BTreeMap::new(),
         };
         let values = values.values().filter(|value| !value.is_empty());
@@ -174,7 +174,7 @@ impl Laptop {
         let [own, others] = [self, other].map(|one| one.files("generated/shop/hosts"));
         assert!(own.keys().any(|path| path.ends_with("tls.key")));
         assert!(own == others, "hosts would get different files");
-        assert_eq!(self.place.values(STORE), other.place.values(STORE));
+        assert_eq!(self.fixture.values(STORE), other.fixture.values(STORE));
     }
 }
 
@@ -183,8 +183,8 @@ fn without_sealed_secrets_a_pipeline_generates_none_by_accident() {
     let job = Laptop::empty();
     job.ok("xtask gen");
     job.refuses("CI=true xtask rollout shop --yes", 1)
-        .says("lacks CACHE_PASSWORD")
-        .says("`cargo xtask secrets seal shop`");
+        .assert_prints("lacks CACHE_PASSWORD")
+        .assert_prints("`cargo xtask secrets seal shop`");
 }
 
 #[test]
@@ -194,8 +194,8 @@ fn a_new_reader_gets_the_same_files_and_git_gets_no_value() {
     let second = first.colleague();
     second.deploys_the_same_as(&first);
     assert_eq!(second.token(), TOKEN);
-    assert_eq!(second.place.mode(STORE), 0o600);
-    assert_eq!(second.place.mode("shop/provided"), 0o700);
+    assert_eq!(second.fixture.mode(STORE), 0o600);
+    assert_eq!(second.fixture.mode("shop/provided"), 0o700);
     first.ok("git log --patch");
     let changed = first.ok("git show --name-only --format=").out;
     assert_eq!(changed.lines().count(), 4, "{changed}");
@@ -207,7 +207,7 @@ fn a_new_reader_gets_the_same_files_and_git_gets_no_value() {
 #[ignore = "needs age"]
 fn a_key_comes_from_a_file_a_variable_or_a_command() {
     let first = Laptop::first();
-    let job = first.stranger();
+    let job = first.non_reader();
     let key = job.ok("age-keygen -o ~/key; age-keygen -y ~/key").out;
     first.ok(&format!(
         "xtask secrets add-reader shop pipeline {key}commit"
@@ -236,16 +236,16 @@ fn status_and_plans_write_nothing() {
     first.ok("git clean -fdxq");
     first
         .refuses("xtask status shop --on hosts", 2)
-        .says("no route");
+        .assert_prints("no route");
     first
         .refuses("xtask rollout shop --plan", 1)
-        .says("no route");
+        .assert_prints("no route");
     first
         .refuses("xtask secrets rotate shop --on hosts --plan", 1)
-        .says("no route");
+        .assert_prints("no route");
     first
         .refuses("xtask rollout shop --plan plan.sh", 1)
-        .says("`cargo xtask secrets shop --on hosts`");
+        .assert_prints("`cargo xtask secrets shop --on hosts`");
 }
 
 #[test]
@@ -253,17 +253,17 @@ fn status_and_plans_write_nothing() {
 fn a_colleague_knows_which_value_is_deployed() {
     let first = Laptop::first();
     let second = first.colleague();
-    let deployed = first.place.read(COPY);
+    let deployed = first.fixture.read(COPY);
     first
         .ok("echo sixteen-characters | xtask secrets set shop CACHE_PASSWORD; commit")
-        .says("`cargo xtask secrets rotate shop CACHE_PASSWORD --on hosts`");
+        .assert_prints("`cargo xtask secrets rotate shop CACHE_PASSWORD --on hosts`");
     second.ok("git pull -q; git clean -fdxq; xtask secrets seal shop");
-    assert_eq!(second.place.read(COPY), deployed);
+    assert_eq!(second.fixture.read(COPY), deployed);
     second.deploys_the_same_as(&first);
 
     first.ok("xtask secrets shop --on hosts --allow-danger; commit");
     second.ok("git pull -q; xtask secrets shop --on hosts");
-    assert!(second.place.read(COPY).contains("sixteen-characters"));
+    assert!(second.fixture.read(COPY).contains("sixteen-characters"));
     second.deploys_the_same_as(&first);
 }
 
@@ -274,12 +274,12 @@ fn no_value_is_lost_to_a_deletion_a_reset_or_a_conflict() {
     let second = first.colleague();
     second
         .ok("rm generated/shop/.env; xtask secrets shop --on hosts")
-        .says("restored:");
+        .assert_prints("restored:");
     second.deploys_the_same_as(&first);
     second.ok("echo value-1 | xtask secrets set shop MAIL_TOKEN; git reset -q --hard");
     second
         .refuses("xtask secrets shop", 1)
-        .says("lacks this clone's version of MAIL_TOKEN");
+        .assert_prints("lacks this clone's version of MAIL_TOKEN");
     second
         .ok("xtask secrets seal shop --theirs; grep -rq value-1 generated/shop/provided/backup.d");
     assert_eq!(second.token(), TOKEN);
@@ -289,15 +289,15 @@ fn no_value_is_lost_to_a_deletion_a_reset_or_a_conflict() {
             "echo pushed{option} | xtask secrets set shop MAIL_TOKEN; commit"
         ));
         let edited = second
-            .place
+            .fixture
             .read(STORE)
             .replacen(&second.token(), "value-2", 1);
-        second.place.write(STORE, &edited);
+        second.fixture.write(STORE, &edited);
         second.ok("git pull -q");
         second
             .refuses("xtask secrets shop", 1)
-            .says("have changed MAIL_TOKEN")
-            .says(option);
+            .assert_prints("have changed MAIL_TOKEN")
+            .assert_prints(option);
         second.ok(&format!(
             "xtask secrets seal shop {option}; grep -rq value-2 generated"
         ));
@@ -313,19 +313,21 @@ fn a_removed_reader_opens_nothing_new() {
     let second = first.colleague();
     second.ok("age -d -i ~/.ssh/id_ed25519 secrets/shop/cluster-key.age | grep ^AGE- >~/kept");
     let opened = "find secrets -name '*.age' -exec age -d -i ~/kept -i ~/.ssh/id_ed25519 -o ~/out {} ';' -print";
-    second.ok(opened).says("secrets/shop/MAIL_TOKEN.age");
+    second
+        .ok(opened)
+        .assert_prints("secrets/shop/MAIL_TOKEN.age");
     first
         .ok("mkdir secrets/other; cp secrets/shop/readers secrets/other; xtask secrets remove-reader shop second; commit")
-        .says("cargo xtask secrets remove-reader other second\n")
-        .says("cargo xtask secrets rotate shop --on hosts\n")
-        .says("cargo xtask secrets rotate shop --ca --on hosts\n")
-        .says("`cargo xtask secrets set shop MAIL_TOKEN`")
-        .says("cannot rotate these:\n  DATA_KEY");
+        .assert_prints("cargo xtask secrets remove-reader other second\n")
+        .assert_prints("cargo xtask secrets rotate shop --on hosts\n")
+        .assert_prints("cargo xtask secrets rotate shop --ca --on hosts\n")
+        .assert_prints("`cargo xtask secrets set shop MAIL_TOKEN`")
+        .assert_prints("cannot rotate these:\n  DATA_KEY");
     second.ok("git pull -q");
     assert_eq!(second.ok(opened).out, "");
     second
         .refuses("xtask rollout shop", 1)
-        .says("ask a reader (first)");
+        .assert_prints("ask a reader (first)");
     first.ok("git clean -fdxq; xtask secrets shop --on hosts");
     first.deploys_the_same_as(&second);
 }
@@ -334,9 +336,9 @@ fn a_removed_reader_opens_nothing_new() {
 #[ignore = "needs age"]
 fn a_renamed_cluster_keeps_its_secrets() {
     let first = Laptop::first();
-    let values = first.place.values(STORE);
+    let values = first.fixture.values(STORE);
     first.ok("git clean -fdxq; TEAM=store; xtask gen; xtask secrets store --on hosts; xtask check");
-    assert_eq!(first.place.values("store/.env"), values);
+    assert_eq!(first.fixture.values("store/.env"), values);
 }
 
 /// The archive has a repository of that release after a reader was removed and `MAIL_TOKEN` was set again, with its working copy and its key.
@@ -348,15 +350,15 @@ fn what_release_0_3_has_sealed_opens_without_loss() {
     let state = |clone: &Laptop| {
         let mut files = clone.files("generated/shop/provided/tls.d");
         files.retain(|path, _| !path.ends_with("examined.txt"));
-        (clone.place.values(STORE), files)
+        (clone.fixture.values(STORE), files)
     };
     let before = state(&first);
     assert_eq!((before.0.len(), before.1.len()), (3, 5));
     first
         .ok("xtask check")
-        .says("`cargo xtask secrets seal shop` once");
+        .assert_prints("`cargo xtask secrets seal shop` once");
 
-    let second = first.stranger();
+    let second = first.non_reader();
     second.ok(&format!(
         "cp {}/.ssh/id_ed25519 ~/.ssh",
         first.home.path().display()
@@ -373,7 +375,7 @@ fn what_release_0_3_has_sealed_opens_without_loss() {
         assert!(state(clone) == before);
         assert!(
             clone
-                .place
+                .fixture
                 .read(STORE)
                 .contains("MAIL_TOKEN=deployed-token\n")
         );
@@ -389,7 +391,7 @@ fn what_release_0_4_has_sealed_opens_and_keeps_its_lineage() {
     let state = || {
         let mut files = first.files("generated/shop/provided/tls.d");
         files.retain(|path, _| path.ends_with("ca.key") || path.ends_with("ca.crt"));
-        (first.place.values(STORE), files)
+        (first.fixture.values(STORE), files)
     };
     let before = state();
     assert_eq!((before.0.len(), before.1.len()), (3, 3));

@@ -5,7 +5,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::process::Command;
 
 use crate::conventions::rows;
-use crate::place::{CONFIG, End, Place};
+use crate::place::{CONFIG, End, Fixture};
 
 pub(crate) const STORE: &str = "minimal/.env";
 const LOCAL: &str = "minimal/local/.env";
@@ -15,8 +15,10 @@ const HOST: &str = "minimal/hosts/node-2/.env";
 
 #[test]
 fn secrets_are_made_once() {
-    let place = Place::fresh();
-    let end = place.run("secrets minimal", 0).says(" 0 already there\n");
+    let place = Fixture::fresh();
+    let end = place
+        .run("secrets minimal", 0)
+        .assert_prints(" 0 already there\n");
     let values = place.values(STORE);
     assert!(values.len() > 3);
     for (name, value) in &values {
@@ -25,7 +27,7 @@ fn secrets_are_made_once() {
             value.bytes().all(|byte| byte.is_ascii_alphanumeric()),
             "{name} is odd"
         );
-        assert!(!end.said.contains(value), "{name} was printed");
+        assert!(!end.output.contains(value), "{name} was printed");
     }
     for path in [STORE, OWN, LOCAL, HOST] {
         assert_eq!(place.mode(path), 0o600, "{path}");
@@ -35,7 +37,9 @@ fn secrets_are_made_once() {
         assert_ne!(values.get(&name), Some(&value), "{name}");
     }
     let store = place.read(STORE);
-    place.run("secrets minimal", 0).says(" 0 created, ");
+    place
+        .run("secrets minimal", 0)
+        .assert_prints(" 0 created, ");
     assert_eq!(place.read(STORE), store);
     // Neither gen nor a check minds them.
     place.write(CONFIG, "edited");
@@ -47,7 +51,7 @@ fn secrets_are_made_once() {
 
 #[test]
 fn the_list_shows_states_and_no_value() {
-    let place = Place::empty();
+    let place = Fixture::empty();
     let run = |typed: &str, code| End::of(place.command(typed).env("TEAM", "shop"), code);
     let state = |target: &str, name: &str| {
         let rows = rows(&run(
@@ -56,7 +60,7 @@ fn the_list_shows_states_and_no_value() {
         ));
         rows.iter().find(|row| row["name"] == name).expect(name)["state"].clone()
     };
-    run("secrets list shop", 0).says("`cargo xtask secrets shop --on hosts` creates");
+    run("secrets list shop", 0).assert_prints("`cargo xtask secrets shop --on hosts` creates");
     assert!(!place.dir().exists());
 
     let store = "DATA_KEY=hunter2\nMAIL_TOKEN=\nCACHE_PASSWORD=hunter3\n\
@@ -67,18 +71,20 @@ fn the_list_shows_states_and_no_value() {
     assert_eq!(state("hosts", "CACHE_PASSWORD"), "rotating");
     assert_eq!(state("local", "DATA_KEY"), "missing");
     run("secrets list shop", 0)
-        .says("third-party")
+        .assert_prints("third-party")
         .hides("hunter");
     run("secrets list shop --message-format json", 0).hides("hunter");
     assert_eq!(place.read("shop/.env"), store);
 
     place.write("shop/.env", "export DATA_KEY=hunter2\n");
-    run("secrets list shop", 1).says("line 1").hides("hunter");
+    run("secrets list shop", 1)
+        .assert_prints("line 1")
+        .hides("hunter");
 }
 
 #[test]
 fn no_file_that_git_would_add_has_the_value_of_a_secret() {
-    let place = Place::fresh();
+    let place = Fixture::fresh();
     place.run("secrets minimal", 0);
     place.run("gen", 0);
     let git = || {
@@ -102,13 +108,13 @@ fn no_file_that_git_would_add_has_the_value_of_a_secret() {
         git.args(values.iter().flatten().flat_map(|(_, value)| ["-e", value]));
         End::of(&mut git, code)
     };
-    search("--no-exclude-standard", 0).says(HOST);
+    search("--no-exclude-standard", 0).assert_prints(HOST);
     search("--exclude-standard", 1);
 }
 
 #[test]
 fn a_clone_asks_known_hosts_before_it_creates_secrets() {
-    let place = Place::with("nats local");
+    let place = Fixture::with("nats local");
     let tools = place.root.path().join("tools");
     fs::create_dir(&tools).unwrap();
     let ssh = "case $* in *' -G '*) echo userknownhostsfile known ;; *) echo timed out >&2; exit 255 ;; esac";
@@ -118,18 +124,18 @@ fn a_clone_asks_known_hosts_before_it_creates_secrets() {
     }
     let path = format!("{}:{}", tools.display(), std::env::var("PATH").unwrap());
     let run = |typed: &str, code| End::of(place.command(typed).env("PATH", &path), code);
-    run("secrets minimal", 1).says("node-1: timed out");
-    run("secrets fetch minimal", 1).says("nothing was fetched");
-    run("secrets fetch", 2).says("`cargo xtask secrets fetch CLUSTER`");
-    run("secrets minimal fetch", 2).says("`cargo xtask secrets fetch minimal`");
+    run("secrets minimal", 1).assert_prints("node-1: timed out");
+    run("secrets fetch minimal", 1).assert_prints("nothing was fetched");
+    run("secrets fetch", 2).assert_prints("`cargo xtask secrets fetch CLUSTER`");
+    run("secrets minimal fetch", 2).assert_prints("`cargo xtask secrets fetch minimal`");
     assert!(!place.path(STORE).exists());
     run("secrets minimal --ignore-unreachable", 0);
-    run("secrets minimal", 0).says(" 0 created, ");
+    run("secrets minimal", 0).assert_prints(" 0 created, ");
 }
 
 #[test]
 fn every_variable_of_a_compose_file_has_a_value_beside_it() {
-    let place = Place::fresh();
+    let place = Fixture::fresh();
     place.run("secrets minimal", 0);
     let mut asked = 0;
     for folder in [
@@ -156,13 +162,13 @@ fn every_variable_of_a_compose_file_has_a_value_beside_it() {
 
 #[test]
 fn a_value_of_ones_own_is_kept_and_reaches_the_copies() {
-    let place = Place::empty_with("nats k3s");
+    let place = Fixture::empty_with("nats k3s");
     let own = "my.own_value~16-chars";
     place.write(STORE, &format!("# mine\nNATS_APP_PASSWORD={own}"));
     fs::set_permissions(place.path(STORE), fs::Permissions::from_mode(0o644)).unwrap();
     place
         .run("secrets minimal", 0)
-        .says(" 1 already there\n")
+        .assert_prints(" 1 already there\n")
         .hides(own);
     let line = format!("NATS_APP_PASSWORD={own}\n");
     let text = place.read(STORE);
@@ -177,7 +183,7 @@ fn a_value_of_ones_own_is_kept_and_reaches_the_copies() {
     fs::set_permissions(place.path(STORE), fs::Permissions::from_mode(0o640)).unwrap();
     place
         .run("secrets minimal --allow-danger", 0)
-        .says(" 1 created, ");
+        .assert_prints(" 1 created, ");
     let mut after = place.values(STORE);
     assert_ne!(after["NATS_APP_PASSWORD"], own);
     assert_eq!(
@@ -192,7 +198,7 @@ fn a_value_of_ones_own_is_kept_and_reaches_the_copies() {
 #[test]
 fn a_password_that_data_stores_is_not_changed_unasked() {
     const NAME: &str = "PG_SUPERUSER_PASSWORD";
-    let place = Place::with("pg local");
+    let place = Fixture::with("pg local");
     place.run("secrets minimal", 0);
     let before = place.read(STORE);
     let old = place.values(STORE)[NAME].clone();
@@ -201,10 +207,10 @@ fn a_password_that_data_stores_is_not_changed_unasked() {
     place.write(STORE, &changed);
     place
         .run("secrets minimal", 1)
-        .says(&format!("\n  {NAME}: another value is in "))
-        .says("minimal/hosts/node-1/.env\n")
-        .says("minimal/.env and run the command again\n")
-        .says("run `cargo xtask secrets minimal --allow-danger`; ")
+        .assert_prints(&format!("\n  {NAME}: another value is in "))
+        .assert_prints("minimal/hosts/node-1/.env\n")
+        .assert_prints("minimal/.env and run the command again\n")
+        .assert_prints("run `cargo xtask secrets minimal --allow-danger`; ")
         .hides(&old)
         .hides(new);
     assert_eq!(place.values(HOST)[NAME], old);
@@ -214,7 +220,7 @@ fn a_password_that_data_stores_is_not_changed_unasked() {
     // Without the file, every secret would get a new value. Programs read the others at each start.
     fs::remove_file(place.path(STORE)).unwrap();
     let end = place.run("secrets minimal", 1);
-    let lines = end.said.lines();
+    let lines = end.output.lines();
     let named = lines.filter_map(|line| line.split_once(": another value is in "));
     let named: Vec<&str> = named.map(|(name, _)| name.trim()).collect();
     let stored = ["APP", "MONITOR", "REPLICATION", "REWIND", "SUPERUSER"];
@@ -232,7 +238,7 @@ fn a_password_that_data_stores_is_not_changed_unasked() {
 
 #[test]
 fn a_mode_that_is_too_wide_is_narrowed() {
-    let place = Place::with("nats local");
+    let place = Fixture::with("nats local");
     place.run("secrets minimal", 0);
     for path in [STORE, HOST] {
         fs::set_permissions(place.path(path), fs::Permissions::from_mode(0o666)).unwrap();
@@ -253,13 +259,13 @@ fn a_bad_value_is_refused_and_not_printed() {
         ("hunter2-hunter2-hünter2", "has a character other than"),
         ("hunter2-hunter2-hunter2 ", "has a character other than"),
     ] {
-        let place = Place::empty_with("nats local");
+        let place = Fixture::empty_with("nats local");
         let text = format!("\nNATS_APP_PASSWORD={value}\n");
         place.write(STORE, &text);
         place
             .run("secrets minimal", 1)
-            .says("line 2: the value of NATS_APP_PASSWORD ")
-            .says(why)
+            .assert_prints("line 2: the value of NATS_APP_PASSWORD ")
+            .assert_prints(why)
             .hides("hunter2");
         assert_eq!(place.read(STORE), text);
         assert!(!place.path(LOCAL).exists());
@@ -270,36 +276,36 @@ fn a_bad_value_is_refused_and_not_printed() {
 fn a_store_that_is_not_utf_8_is_named_with_what_to_do() {
     // As editors on Windows save it: in a code page, and in UTF-16.
     for (text, line) in [(&b"# mine\nHOOK=caf\xe9\n"[..], 2), (b"\xff\xfeH\0=\0", 1)] {
-        let place = Place::with("nats local");
+        let place = Fixture::with("nats local");
         fs::write(place.path(STORE), text).unwrap();
         place
             .run("secrets minimal", 1)
-            .says(&format!("error: line {line} of "))
-            .says("minimal/.env is not UTF-8: save the file as UTF-8\n");
+            .assert_prints(&format!("error: line {line} of "))
+            .assert_prints("minimal/.env is not UTF-8: save the file as UTF-8\n");
         assert_eq!(fs::read(place.path(STORE)).unwrap(), text);
     }
 }
 
 #[test]
 fn an_undeclared_secret_is_named_and_kept() {
-    let place = Place::with("nats local");
+    let place = Fixture::with("nats local");
     place.write(STORE, "OLD_PASSWORD=hunter2\n");
     place
         .run("secrets minimal", 0)
-        .says("has a value for OLD_PASSWORD")
+        .assert_prints("has a value for OLD_PASSWORD")
         .hides("hunter2");
     assert_eq!(place.values(STORE)["OLD_PASSWORD"], "hunter2");
     assert!(!place.values(LOCAL).contains_key("OLD_PASSWORD"));
     place.write("minimal/hosts/node-9/.env", "A=b\n");
     place
         .run("secrets minimal", 0)
-        .says("hosts/node-9/.env has secrets of a host");
+        .assert_prints("hosts/node-9/.env has secrets of a host");
     assert_eq!(place.read("minimal/hosts/node-9/.env"), "A=b\n");
 }
 
 #[test]
 fn runs_at_once_make_one_value() {
-    let place = Place::with("nats local");
+    let place = Fixture::with("nats local");
     let children: Vec<_> = (0..4)
         .map(|_| {
             let mut command = place.command("secrets minimal");
@@ -335,7 +341,7 @@ esac
 #[test]
 fn a_secret_changes_on_kubernetes_in_the_order_of_its_steps() {
     const NAME: &str = "NATS_ROUTE_PASSWORD";
-    let place = Place::with("nats k3s");
+    let place = Fixture::with("nats k3s");
     place.run("secrets minimal", 0);
     let old = place.values(STORE)[NAME].clone();
     let tools = place.root.path().join("tools");
@@ -356,14 +362,14 @@ fn a_secret_changes_on_kubernetes_in_the_order_of_its_steps() {
         End::of(&mut rotate, code)
     };
     rotate(&KUBECTL.replace("Replicas\": 3", "Replicas\": 2"), 1)
-        .says("2 of 3 nats members are ready");
+        .assert_prints("2 of 3 nats members are ready");
     rotate(&KUBECTL.replace("exit 0", "exit 1"), 1)
-        .says("Kubernetes does not have the current secrets");
+        .assert_prints("Kubernetes does not have the current secrets");
     assert_eq!(place.values(STORE)[NAME], old);
 
     rotate(KUBECTL, 0)
-        .says("minimal on k3s")
-        .says("changed: NATS_ROUTE_PASSWORD\n");
+        .assert_prints("minimal on k3s")
+        .assert_prints("changed: NATS_ROUTE_PASSWORD\n");
     let new = place.values(STORE)[NAME].clone();
     assert_eq!(place.values("minimal/k3s/.env")[NAME], new);
     assert_eq!(place.values(HOST)[NAME], old);
@@ -377,7 +383,7 @@ fn a_secret_changes_on_kubernetes_in_the_order_of_its_steps() {
 
 #[test]
 fn local_alone_needs_no_production_secrets() {
-    let place = Place::fresh();
+    let place = Fixture::fresh();
     place.run("secrets minimal --on local", 0);
     assert!(place.values(LOCAL).len() > 3);
     assert!(!place.path(STORE).exists() && !place.path(HOST).exists());
@@ -385,27 +391,27 @@ fn local_alone_needs_no_production_secrets() {
 
 #[test]
 fn rotate_and_fetch_have_their_own_help() {
-    let place = Place::empty();
+    let place = Fixture::empty();
     place
         .run("secrets rotate --help", 0)
-        .says("--ca")
+        .assert_prints("--ca")
         .hides("authority")
         .hides("--allow-danger");
     place
         .run("secrets fetch --help", 0)
-        .says("--ignore-unreachable")
+        .assert_prints("--ignore-unreachable")
         .hides("--certificates");
     place
         .run("secrets rotate", 2)
-        .says("`cargo xtask secrets rotate CLUSTER`");
+        .assert_prints("`cargo xtask secrets rotate CLUSTER`");
 }
 
 /// A clone of a repository whose first clone has created the secrets of a cluster on hosts and Kubernetes.
-fn second_clone(first: &Place) -> Place {
+fn second_clone(first: &Fixture) -> Fixture {
     let ignored = include_str!("../../xtask/lurus/template/gitignore");
     fs::write(first.root.path().join(".gitignore"), ignored).unwrap();
     first.commit();
-    let second = Place::empty_with("nats k3s");
+    let second = Fixture::empty_with("nats k3s");
     let from = first.root.path().to_str().unwrap();
     second.git(&["init", "--quiet"]);
     second.git(&["remote", "add", "origin", from]);
@@ -413,22 +419,22 @@ fn second_clone(first: &Place) -> Place {
     second
 }
 
-fn pull(place: &Place) {
+fn pull(place: &Fixture) {
     place.git(&["pull", "--quiet", "origin", "HEAD"]);
 }
 
 #[test]
 fn a_second_clone_replaces_no_secret_unasked() {
-    let first = Place::with("nats k3s");
+    let first = Fixture::with("nats k3s");
     first
         .run("secrets minimal", 0)
-        .says("secrets/minimal.fingerprint");
+        .assert_prints("secrets/minimal.fingerprint");
     let second = second_clone(&first);
     let refuses = |commands: &[&str]| {
         for command in commands {
             second
                 .run(command, 1)
-                .says("has passwords that this clone lacks")
+                .assert_prints("has passwords that this clone lacks")
                 .hides("--allow-danger")
                 .hides("kind: Secret");
         }
@@ -441,7 +447,7 @@ fn a_second_clone_replaces_no_secret_unasked() {
     second.write(STORE, &first.read(STORE));
     second
         .run("secrets minimal", 0)
-        .says(" 0 created")
+        .assert_prints(" 0 created")
         .hides(".fingerprint");
 
     // Its copy is outdated once the first clone has changed a password.
@@ -452,21 +458,25 @@ fn a_second_clone_replaces_no_secret_unasked() {
     pull(&second);
     refuses(&both);
     second.write(STORE, &first.read(STORE));
-    second.run("secrets minimal --yaml", 1).says("disagree");
+    second
+        .run("secrets minimal --yaml", 1)
+        .assert_prints("disagree");
 
     // A revert of the fingerprint does not lock its owner out.
     first.git(&["checkout", "HEAD^", "--", "secrets"]);
-    first.run("secrets minimal", 0).says(".fingerprint");
+    first
+        .run("secrets minimal", 0)
+        .assert_prints(".fingerprint");
     first.git(&["diff", "--exit-code", "HEAD"]);
 
     second.git(&["clean", "-fdxq"]);
     second.run("secrets minimal --allow-danger", 0);
-    second.run("secrets minimal", 0).says(" 0 created");
+    second.run("secrets minimal", 0).assert_prints(" 0 created");
 }
 
 #[test]
 fn a_cluster_on_kubernetes_without_a_fingerprint_gets_no_new_secrets() {
-    let first = Place::with("nats k3s");
+    let first = Fixture::with("nats k3s");
     first.run("secrets minimal", 0);
     // As release 0.6.0 left it.
     for folder in [
@@ -477,26 +487,28 @@ fn a_cluster_on_kubernetes_without_a_fingerprint_gets_no_new_secrets() {
     }
     let second = second_clone(&first);
     for command in ["secrets minimal", "secrets minimal --yaml"] {
-        second.run(command, 1).says("may already run on Kubernetes");
+        second
+            .run(command, 1)
+            .assert_prints("may already run on Kubernetes");
     }
     assert!(!second.path(STORE).exists());
     first.git(&["remote", "add", "origin", "../elsewhere"]);
     first
         .run("secrets minimal", 0)
-        .says(" 0 created")
-        .says("secrets/minimal.fingerprint");
+        .assert_prints(" 0 created")
+        .assert_prints("secrets/minimal.fingerprint");
 }
 
 #[test]
 fn the_secrets_for_kubernetes_are_not_printed_while_they_lack_a_value() {
-    let place = Place::with("nats k3s");
+    let place = Fixture::with("nats k3s");
     place.run("secrets minimal", 0);
     let copy = "minimal/k3s/.env";
     let text = place.read(copy);
     place.write(copy, &text.replace("NATS_ROUTE_PASSWORD=", "FORMER="));
     place
         .run("secrets minimal --yaml", 1)
-        .says("value of NATS_ROUTE_PASSWORD: first run `cargo xtask secrets minimal`")
+        .assert_prints("value of NATS_ROUTE_PASSWORD: first run `cargo xtask secrets minimal`")
         .hides("kind: Secret");
     place.run("secrets minimal", 0);
     assert_eq!(place.read(copy), text);
@@ -505,7 +517,7 @@ fn the_secrets_for_kubernetes_are_not_printed_while_they_lack_a_value() {
 #[test]
 fn the_comment_names_the_secrets_that_kubernetes_lacks() {
     let title = "Kubernetes needs new Secrets";
-    let place = Place::with("nats k3s");
+    let place = Fixture::with("nats k3s");
     let manifest = "minimal/k3s/groups/nats.yaml";
     let text = place.read(manifest);
     place.write(manifest, &text.replace("NATS_ROUTE_PASSWORD", "FORMER"));

@@ -1,6 +1,6 @@
 //! `set-image` on a machine without Docker. `servers/pipeline.rs` has a real registry.
 
-use crate::place::{End, Place};
+use crate::place::{End, Fixture};
 
 #[test]
 fn only_the_tag_changes_and_no_old_digest_stays() {
@@ -8,7 +8,7 @@ fn only_the_tag_changes_and_no_old_digest_stays() {
     let text = |tag: &str| {
         format!("# app:1 é\n[images]\nweb-staging = 'app:1'\nweb  = \"app:{tag}\" # ours\n")
     };
-    let place = Place::empty();
+    let place = Fixture::empty();
     place.write("../spec/lib.rs", "");
     place.write(FILE, &text("1"));
     let set = |typed: &str, code| {
@@ -19,18 +19,18 @@ fn only_the_tag_changes_and_no_old_digest_stays() {
             code,
         )
     };
-    set("web 2", 0).says("web: app:1 → app:2");
-    set("web 2", 0).says("unchanged");
+    set("web 2", 0).assert_prints("web: app:1 → app:2");
+    set("web 2", 0).assert_prints("unchanged");
     assert_eq!(place.read(FILE), text("2"));
     let pinned = format!("3@sha256:{}", "a".repeat(64));
     set(&format!("web {pinned}"), 0);
     set("web 4", 1)
-        .says("needs `docker buildx`")
-        .says("write 4@sha256:…");
-    set("wbe 4", 2).says("has: web, web-staging");
-    set("web 5000/other:1", 2).says("is not a tag");
+        .assert_prints("needs `docker buildx`")
+        .assert_prints("write 4@sha256:…");
+    set("wbe 4", 2).assert_prints("has: web, web-staging");
+    set("web 5000/other:1", 2).assert_prints("is not a tag");
     for tag in ["latest", "4\"", "4@sha256:12"] {
-        set(&format!("web {tag}"), 2).says("is not an image");
+        set(&format!("web {tag}"), 2).assert_prints("is not an image");
     }
     assert_eq!(place.read(FILE), text(&pinned));
 }

@@ -3,11 +3,11 @@
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt as _;
 
-use crate::place::{End, Place};
+use crate::place::{End, Fixture};
 
 #[track_caller]
-fn check(docker: &str, code: i32, says: &str) {
-    let place = Place::with("clickhouse small");
+fn check(docker: &str, code: i32, expected: &str) {
+    let place = Fixture::with("clickhouse small");
     let tools = place.root.path().join("tools");
     fs::create_dir(&tools).unwrap();
     fs::write(tools.join("docker"), format!("#!/bin/sh\n{docker}\n")).unwrap();
@@ -16,22 +16,22 @@ fn check(docker: &str, code: i32, says: &str) {
     let mut status = place.command("status small --on local");
     status.env("PATH", format!("{}:{others}", tools.display()));
     End::of(&mut status, code)
-        .says("target: small on local (Docker on this machine)\n")
-        .says(says);
+        .assert_prints("target: small on local (Docker on this machine)\n")
+        .assert_prints(expected);
 }
 
 #[test]
 fn a_cluster_that_does_not_run_differs() {
-    let says = "not ready: nothing of small runs here; if it runs on its hosts, use `--on hosts`\n    cargo xtask up small\n";
-    check("true", 1, says);
+    let expected = "not ready: nothing of small runs here; if it runs on its hosts, use `--on hosts`\n    cargo xtask up small\n";
+    check("true", 1, expected);
 }
 
 #[test]
 fn an_engine_that_does_not_answer_is_no_difference() {
-    let says = "unknown: Docker does not answer: out of order\n";
+    let expected = "unknown: Docker does not answer: out of order\n";
     check(
         "[ \"$1\" != ps ] || { echo out of order; exit 1; }",
         2,
-        says,
+        expected,
     );
 }

@@ -162,7 +162,7 @@ fn catalogues_are_of_the_pinned_releases() {
     for cluster in clusters() {
         let checked = check(&cluster).unwrap_or_else(|report| panic!("{report:#?}"));
         let metrics = checked.declarations.values().flat_map(|of| &of.metrics);
-        lists.extend(metrics.map(|metrics| metrics.catalogue.exporter.to_owned()));
+        lists.extend(metrics.map(|metrics| metrics.catalog.exporter.to_owned()));
     }
     lists.insert(format!("prometheus {}", promql::RELEASE));
     let mut old = Vec::new();
@@ -192,11 +192,11 @@ fn catalogues_are_of_the_pinned_releases() {
     }
     assert!(found >= 15, "only {found} lists: {lists:?}");
     for pin in &pins {
-        let program = Program::of(pin).filter(|program| !program.good.is_empty());
+        let program = Program::of(pin).filter(|program| !program.recommended.is_empty());
         if let Some(program) = program
-            && Version::parse(program.good) != Version::of(pin)
+            && Version::parse(program.recommended) != Version::of(pin)
         {
-            let (name, good) = (program.name, program.good);
+            let (name, good) = (program.name, program.recommended);
             old.push(format!(
                 "the faults of {name} up to {good}, where {pin} is pinned"
             ));

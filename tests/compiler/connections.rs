@@ -208,10 +208,13 @@ fn a_migration_goes_past_the_pool() {
         assert_eq!(database["primary_dsn"], dsn(&pool).as_str());
         assert_eq!(database["migration_dsn"], dsn(&balancer).as_str());
     }
-    for book in ["pgbouncer.md", "pgbouncer.zh.md"] {
-        let book = read(&compiled, &format!("test/book/local/components/{book}"));
-        assert!(book.contains("`database.migration_dsn`"), "{book}");
-        assert!(book.contains("pg_isready -h haproxy-1 -p 5000"), "{book}");
+    for runbook in ["pgbouncer.md", "pgbouncer.zh.md"] {
+        let runbook = read(&compiled, &format!("test/book/local/components/{runbook}"));
+        assert!(runbook.contains("`database.migration_dsn`"), "{runbook}");
+        assert!(
+            runbook.contains("pg_isready -h haproxy-1 -p 5000"),
+            "{runbook}"
+        );
     }
 }
 

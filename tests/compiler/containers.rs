@@ -29,7 +29,9 @@ fn pod(compiled: &Compiled) -> serde_json::Value {
     let objects = objects(read(compiled, "test/k3s/groups/web.yaml"))
         .unwrap()
         .unwrap();
-    let mut pods = objects.values().map(|own| &own["spec"]["template"]["spec"]);
+    let mut pods = objects
+        .values()
+        .map(|object| &object["spec"]["template"]["spec"]);
     pods.find(|pod| pod.is_object()).unwrap().clone()
 }
 

@@ -43,8 +43,8 @@ fn an_upgrade_names_those_calls_until_they_are_written() {
         Vec::from_iter(changes.filter_map(|change| Some(change.changed_default?.keep)))
     };
     let (named, left) = (calls(shop::clusters().remove(0)), calls(as_before()));
-    let mut gone = Vec::from_iter(named.iter().filter(|call| !left.contains(call)));
-    gone.sort();
+    let mut removed = Vec::from_iter(named.iter().filter(|call| !left.contains(call)));
+    removed.sort();
     let expected = [
         ".book(Language::English).book(Language::Chinese)",
         ".buffer_in_memory()",
@@ -52,5 +52,5 @@ fn an_upgrade_names_those_calls_until_they_are_written() {
         ".query_statistics(false)",
         "cluster.connection_files(&web)",
     ];
-    assert_eq!(gone, expected);
+    assert_eq!(removed, expected);
 }

@@ -9,7 +9,7 @@ use walkdir::WalkDir;
 use crate::command;
 
 /// The files that `gen` writes in this environment, by path.
-fn written(prepare: impl FnOnce(&mut Command)) -> BTreeMap<String, Vec<u8>> {
+fn generated_files(prepare: impl FnOnce(&mut Command)) -> BTreeMap<String, Vec<u8>> {
     let root = tempfile::tempdir().unwrap();
     let dir = root.path().join("generated");
     let mut command = command(&dir, &["gen", "minimal"]);
@@ -33,15 +33,15 @@ fn written(prepare: impl FnOnce(&mut Command)) -> BTreeMap<String, Vec<u8>> {
 
 #[test]
 fn gen_ignores_the_environment() {
-    let expected = written(|_| ());
+    let expected = generated_files(|_| ());
     assert!(expected.len() > 10);
     let elsewhere = tempfile::tempdir().unwrap();
     let elsewhere = elsewhere.path();
-    let bare = written(|command| {
+    let bare = generated_files(|command| {
         command.env_clear();
     });
     assert!(bare == expected, "a variable changes what is written");
-    let other = written(|command| {
+    let other = generated_files(|command| {
         let turkish = "tr_TR.UTF-8";
         command.current_dir("/").env("HOME", elsewhere);
         command

@@ -1,7 +1,7 @@
 //! The packet filters of hosts only allow the connections that the cluster's flows need.
 
 use lurus_spec::file_tree::TreePath;
-use lurus_spec::plan::{Ingress, Outside, Plan};
+use lurus_spec::plan::{ExternalClients, Ingress, Plan};
 use lurus_spec::prelude::*;
 use lurus_spec::targets::Target;
 use lurus_spec::targets::hosts::Hosts;
@@ -69,9 +69,9 @@ fn an_opening_lets_in_whom_it_names_and_datagrams_where_the_port_takes_them() {
         port: port.into(),
         from,
     };
-    let network = Outside::Network(cidr!("10.7.0.0/16"));
+    let network = ExternalClients::Network(cidr!("10.7.0.0/16"));
     plan.ingress = vec![
-        ingress("client", Outside::Anyone),
+        ingress("client", ExternalClients::Anyone),
         ingress("monitor", network),
     ];
     let members = plan.workloads.iter_mut().flat_map(|of| &mut of.members);

@@ -38,7 +38,7 @@ fn copies_and_programs_are_folded_but_no_file_of_the_user() {
     };
     git(&["init"]);
 
-    let mut wrong = Vec::new();
+    let mut problems = Vec::new();
     for (part, is_folded) in [
         ("/book/layout.md", true),
         ("/local/docker-compose.distributed.yml", true),
@@ -61,8 +61,8 @@ fn copies_and_programs_are_folded_but_no_file_of_the_user() {
             .map(|path| git(&["check-attr", "--all", path]));
         let state = if is_folded { ": set" } else { ": unset" };
         if attributes.as_ref().map(|all| all.matches(state).count()) != Some(2) {
-            wrong.push((part, attributes));
+            problems.push((part, attributes));
         }
     }
-    assert!(wrong.is_empty(), "{wrong:#?}");
+    assert!(problems.is_empty(), "{problems:#?}");
 }

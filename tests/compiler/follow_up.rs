@@ -187,7 +187,7 @@ const CASES: &[Case] = &[
 
 #[test]
 fn a_refused_text_has_no_other_finding() {
-    let mut wrong = Vec::new();
+    let mut problems = Vec::new();
     for (what, of) in CASES {
         for (end, expected) in [("", None), ("\0", Some("L0102")), ("!", Some("L0102"))] {
             let report = described(&of(end));
@@ -195,13 +195,13 @@ fn a_refused_text_has_no_other_finding() {
                 let titles = report
                     .iter()
                     .filter(|one| one.code.is_none_or(|code| Some(code.as_str()) != expected));
-                wrong
+                problems
                     .extend(titles.map(|one| format!("{what} that end in {end:?}: {}", one.title)));
                 if report.is_empty() {
-                    wrong.push(format!("{what}: taken"));
+                    problems.push(format!("{what}: taken"));
                 }
             }
         }
     }
-    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+    assert!(problems.is_empty(), "{}", problems.join("\n"));
 }

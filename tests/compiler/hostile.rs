@@ -158,12 +158,12 @@ fn parrots(says: &[&str]) -> Cluster {
 fn what_ends_a_line_is_refused_where_lines_are_read() {
     let report = found(&parrots(CONTROL));
     let code = Some(Code::new("L1009"));
-    for (number, said) in (1..).zip(CONTROL) {
+    for (number, value) in (1..).zip(CONTROL) {
         let parrot = format!(" of `parrot-{number}` ");
         let mut findings = report.iter().filter(|finding| finding.code == code);
         assert!(
             findings.any(|finding| finding.title.contains(&parrot)),
-            "{said:?}"
+            "{value:?}"
         );
     }
 }
@@ -177,7 +177,7 @@ fn hostile_text_arrives_as_it_was_said() {
     ] {
         let read = |name: &str| read(&compiled, &format!("{folder}/{name}"));
         let services = yaml(read(compose))["services"].take();
-        for (number, said) in (1..).zip(HOSTILE) {
+        for (number, value) in (1..).zip(HOSTILE) {
             let member = format!("parrot-{number}-1");
             let file = |name: &str| read(&format!("config/{member}/parrot/{name}"));
             let service = &services[&member];
@@ -190,7 +190,7 @@ fn hostile_text_arrives_as_it_was_said() {
                 ("a JSON file", text(&json["says"])),
                 ("a line", line.trim_end_matches('\n').to_owned()),
             ] {
-                assert_eq!(found, *said, "{what} in {folder}");
+                assert_eq!(found, *value, "{what} in {folder}");
             }
         }
     }
@@ -203,23 +203,23 @@ fn text(value: &Value) -> String {
 }
 
 /// For each text setter of each built-in component, a component with this text.
-fn given(said: &str) -> Vec<(&'static str, &'static str, Box<dyn Component>)> {
+fn components_with_text(value: &str) -> Vec<(&'static str, &'static str, Box<dyn Component>)> {
     fn add<C: Component + Described>(
         all: &mut Vec<(&'static str, &'static str, Box<dyn Component>)>,
-        said: &str,
+        value: &str,
         new: impl Fn(&str) -> C,
     ) {
-        all.push((C::KIND, "new", Box::new(new(said))));
+        all.push((C::KIND, "new", Box::new(new(value))));
         for (option, set) in C::TEXTS {
-            all.push((C::KIND, option, Box::new(set(new("whole"), said))));
+            all.push((C::KIND, option, Box::new(set(new("whole"), value))));
         }
     }
     macro_rules! of {
         ($($component:ident)*) => {{
             let mut all = Vec::new();
-            $(add(&mut all, said, |name| $component::new(name));)*
-            add(&mut all, said, |name| Service::new(name, APP));
-            add(&mut all, said, |name| Vip::new(name, ip!("10.0.0.100")));
+            $(add(&mut all, value, |name| $component::new(name));)*
+            add(&mut all, value, |name| Service::new(name, APP));
+            add(&mut all, value, |name| Vip::new(name, ip!("10.0.0.100")));
             all
         }};
     }
@@ -231,21 +231,24 @@ fn given(said: &str) -> Vec<(&'static str, &'static str, Box<dyn Component>)> {
 
 #[test]
 fn a_setter_takes_a_text_as_it_is_or_refuses_it() {
-    fn is<T: FromStr>(said: &str) -> bool {
-        said.parse::<T>().is_ok()
+    fn is<T: FromStr>(value: &str) -> bool {
+        value.parse::<T>().is_ok()
     }
-    for said in HOSTILE.iter().chain(CONTROL).copied() {
+    for value in HOSTILE.iter().chain(CONTROL).copied() {
         let check = |what: &str, taken: bool, component: &dyn Component| {
-            assert!(!(taken && CONTROL.contains(&said)), "{what} takes {said:?}");
+            assert!(
+                !(taken && CONTROL.contains(&value)),
+                "{what} takes {value:?}"
+            );
             let refused = component.refused().len();
-            assert_eq!(refused, usize::from(!taken), "{what} was given {said:?}");
+            assert_eq!(refused, usize::from(!taken), "{what} was given {value:?}");
         };
         let mut kinds = BTreeSet::new();
-        for (kind, option, component) in given(said) {
+        for (kind, option, component) in components_with_text(value) {
             let mut settings = component.settings().into_iter();
             let taken = match option {
-                "new" => component.meta().name.value.as_str() == said,
-                _ => settings.any(|set| set.option == option && set.value == said),
+                "new" => component.meta().name.value.as_str() == value,
+                _ => settings.any(|set| set.option == option && set.value == value),
             };
             check(&format!("{option} of {kind}"), taken, &*component);
             kinds.insert(kind);
@@ -255,42 +258,42 @@ fn a_setter_takes_a_text_as_it_is_or_refuses_it() {
 
         // Texts of the values of options.
         let host = || VirtualHost::new("a.cn");
-        let route = Route::new("/", api()).timeout(said);
+        let route = Route::new("/", api()).timeout(value);
         for (what, taken, host) in [
-            ("name", is::<DomainName>(said), VirtualHost::new(said)),
-            ("path", is::<RoutePath>(said), host().route(said, api())),
+            ("name", is::<DomainName>(value), VirtualHost::new(value)),
+            ("path", is::<RoutePath>(value), host().route(value, api())),
             (
                 "pattern",
-                is::<RoutePattern>(said),
-                host().with(Route::matching(said, api())),
+                is::<RoutePattern>(value),
+                host().with(Route::matching(value, api())),
             ),
-            ("timeout", is::<Duration>(said), host().with(route)),
+            ("timeout", is::<Duration>(value), host().with(route)),
             (
                 "redirect",
-                is::<DomainName>(said),
-                host().redirects_to(said),
+                is::<DomainName>(value),
+                host().redirects_to(value),
             ),
         ] {
             let nginx = Nginx::new("nginx").serves(host);
             check(&format!("{what} of a virtual host"), taken, &nginx);
         }
-        let redirecting = Caddy::new("caddy").redirect(said, "a.cn");
-        check("a redirect of Caddy", is::<DomainName>(said), &redirecting);
-        let covering = Certificate::new("c").covers(said);
+        let redirecting = Caddy::new("caddy").redirect(value, "a.cn");
+        check("a redirect of Caddy", is::<DomainName>(value), &redirecting);
+        let covering = Certificate::new("c").covers(value);
         for (what, taken, certificate) in [
-            ("name", is::<Name>(said), Certificate::new(said)),
-            ("covers", is::<CertificateName>(said), covering),
+            ("name", is::<Name>(value), Certificate::new(value)),
+            ("covers", is::<CertificateName>(value), covering),
         ] {
             let nginx = Nginx::new("nginx").certificate(certificate);
             check(&format!("{what} of a certificate"), taken, &nginx);
         }
         let stream = || Stream::new("S");
         for (what, taken, stream) in [
-            ("new", is::<StreamName>(said), Stream::new(said)),
-            ("subject", is::<Subject>(said), stream().subject(said)),
-            ("max_bytes", false, stream().max_bytes(said)),
-            ("max_age", false, stream().max_age(said)),
-            ("duplicate_window", false, stream().duplicate_window(said)),
+            ("new", is::<StreamName>(value), Stream::new(value)),
+            ("subject", is::<Subject>(value), stream().subject(value)),
+            ("max_bytes", false, stream().max_bytes(value)),
+            ("max_age", false, stream().max_age(value)),
+            ("duplicate_window", false, stream().duplicate_window(value)),
         ] {
             let nats = Nats::new("nats").stream(stream);
             check(&format!("{what} of a stream"), taken, &nats);
@@ -298,16 +301,16 @@ fn a_setter_takes_a_text_as_it_is_or_refuses_it() {
         let mail =
             |to: &str, from: &str, server: &str| Receiver::email("team", to, from, server, 587);
         let (one, other, server) = ("a@example.com", "b@example.com", "mail.example.com");
-        let webhook = Receiver::webhook(said, "https://example.com");
-        let url = Receiver::webhook("team", said).token();
-        let login = mail(one, other, server).login(said);
-        let is_word = !said.is_empty() && said.chars().all(|c| c.is_ascii_graphic() && c != ':');
+        let webhook = Receiver::webhook(value, "https://example.com");
+        let url = Receiver::webhook("team", value).token();
+        let login = mail(one, other, server).login(value);
+        let is_word = !value.is_empty() && value.chars().all(|c| c.is_ascii_graphic() && c != ':');
         for (what, taken, receiver) in [
-            ("name", is::<Name>(said), webhook),
-            ("url", is::<Url>(said), url),
-            ("to", is::<Address>(said), mail(said, one, server)),
-            ("sender", is::<Address>(said), mail(one, said, server)),
-            ("server", is::<DomainName>(said), mail(one, other, said)),
+            ("name", is::<Name>(value), webhook),
+            ("url", is::<Url>(value), url),
+            ("to", is::<Address>(value), mail(value, one, server)),
+            ("sender", is::<Address>(value), mail(one, value, server)),
+            ("server", is::<DomainName>(value), mail(one, other, value)),
             ("login", is_word, login),
         ] {
             let alertmanager = Alertmanager::new("alertmanager").receiver(receiver);
@@ -320,7 +323,7 @@ fn a_setter_takes_a_text_as_it_is_or_refuses_it() {
 fn every_refused_text_is_a_finding() {
     // A cluster for each kind, because one with all components takes long to check.
     let mut clusters: BTreeMap<&str, Cluster> = BTreeMap::new();
-    for (kind, option, component) in given("\0") {
+    for (kind, option, component) in components_with_text("\0") {
         // All refused names are replaced with the same one.
         if option != "new" {
             let cluster = clusters.entry(kind).or_insert_with(nothing);
@@ -354,19 +357,19 @@ fn hostile_text_arrives_at_a_service() {
     let compiled = compiled(&service());
     let compose = yaml(read(&compiled, "test/hosts/node-1/docker-compose.yml"));
     let service = &compose["services"]["app-1"];
-    for (number, said) in (1..).zip(HOSTILE) {
+    for (number, value) in (1..).zip(HOSTILE) {
         for given in [
             &service["environment"][format!("SAYS_{number}")],
             &service["environment"][format!("FIRST_{number}")],
             &service["command"][number],
             &service["healthcheck"]["test"][number + 1],
         ] {
-            assert_eq!(interpolated(given), *said);
+            assert_eq!(interpolated(given), *value);
         }
     }
-    for said in ["\u{f0001}", "a\u{f0002}b"] {
-        let given = of(Service::new("app", APP).on([NODES[0]]).env("SAYS", said));
-        assert_eq!(refusals(&given), 1, "{said:?} is a hole to the compiler");
+    for value in ["\u{f0001}", "a\u{f0002}b"] {
+        let given = of(Service::new("app", APP).on([NODES[0]]).env("SAYS", value));
+        assert_eq!(refusals(&given), 1, "{value:?} is a hole to the compiler");
     }
 }
 
@@ -381,7 +384,7 @@ fn hostile_text_arrives_at_the_service_of_a_pod() {
         objects.filter_map(|object| object.pointer("/spec/template/spec/containers/0").cloned());
     let pod = pods.next().expect("it runs");
     let variables = pod["env"].as_array().expect("variables");
-    for (number, said) in (1..).zip(HOSTILE) {
+    for (number, value) in (1..).zip(HOSTILE) {
         let name = format!("SAYS_{number}");
         let mut variables = variables.iter();
         let variable = variables.find(|variable| variable["name"] == name.as_str());
@@ -390,7 +393,7 @@ fn hostile_text_arrives_at_the_service_of_a_pod() {
             &pod["args"][number],
             &pod["readinessProbe"]["exec"]["command"][number],
         ] {
-            assert_eq!(by_kubernetes(&text(given)), *said);
+            assert_eq!(by_kubernetes(&text(given)), *value);
         }
     }
 }

@@ -16,7 +16,7 @@ use serde_json::Value;
 
 use self::table::{Row, row};
 use crate::compiled::{SAMPLE, compiled};
-use crate::compiler::programs::is_own;
+use crate::compiler::programs::is_application;
 use crate::rules::site::{DATA, NODES, data, hosts, images};
 
 /// The test site with large disks, and with these pins in place of the usual ones.
@@ -131,7 +131,7 @@ fn containers(compiled: &Compiled) -> Vec<Container> {
     let mut containers = Vec::new();
     let workloads = compiled.plans.values().flat_map(|plan| &plan.workloads);
     let dockerfiles: BTreeMap<String, &str> = workloads
-        .filter_map(|it| Some((it.image.to_string(), it.build.as_ref()?.recipe.as_str())))
+        .filter_map(|it| Some((it.image.to_string(), it.build.as_ref()?.dockerfile.as_str())))
         .collect();
     for (path, file) in compiled.tree.iter() {
         let Some((_, name)) = path.as_str().rsplit_once('/') else {
@@ -149,7 +149,7 @@ fn containers(compiled: &Compiled) -> Vec<Container> {
             let image = service["image"].as_str().expect("an image");
             let public = match dockerfiles.get(image) {
                 Some(dockerfile) => built(&format!("\n{dockerfile}")),
-                None if is_own(image) => continue,
+                None if is_application(image) => continue,
                 None => row(&image.parse().expect("an image")).clone(),
             };
             containers.push(Container {
@@ -196,7 +196,7 @@ fn every_pinned_image_is_in_the_table() {
         for (name, image) in pins {
             let image: Image = image.trim_matches('"').parse().expect("an image");
             // The first two are built from other pins, and the last one only names the release that hosts install.
-            if !["patroni", "citus", "k3s"].contains(&name) && !is_own(image.repository()) {
+            if !["patroni", "citus", "k3s"].contains(&name) && !is_application(image.repository()) {
                 row(&image);
             }
         }

@@ -25,7 +25,7 @@ pub(crate) use crate::rules::site::NODES;
 
 /// A data layer, an application, an edge and the monitoring, on the hosts of `minimal`.
 pub(crate) fn system() -> Cluster {
-    let mut cluster = whole().survives(Loss::of(1).hosts());
+    let mut cluster = empty_cluster().survives(Loss::of(1).hosts());
     for target in ["hosts", "local"] {
         cluster.omit(TargetFeature::Liveness, target);
     }
@@ -95,7 +95,7 @@ pub(crate) fn system() -> Cluster {
 }
 
 /// A plaintext cluster without components on the hosts of `minimal`, which also has this target.
-pub(crate) fn whole() -> Cluster {
+pub(crate) fn empty_cluster() -> Cluster {
     let cluster = Cluster::new("whole", minimal::inventory()).target("k3s");
     let cluster = cluster.book(Language::English).book(Language::Chinese);
     let mut cluster = cluster

@@ -26,8 +26,8 @@ fn a_login_changes_no_member_and_is_not_needed_locally() {
     assert_eq!(read(&with, compose), read(&without, compose));
     assert!(with.plans["local"].secrets.is_empty());
     assert_eq!(with.plans["hosts"].secrets.len(), 1);
-    let [with, without] = [&with, &without].map(|own| {
-        let objects = read(own, "test/k3s/groups/web.yaml").split("\n---\n");
+    let [with, without] = [&with, &without].map(|item| {
+        let objects = read(item, "test/k3s/groups/web.yaml").split("\n---\n");
         objects.partition::<Vec<_>, _>(|object| object.contains("\nkind: ServiceAccount\n"))
     });
     assert!(with.0[0].contains("imagePullSecrets"), "{}", with.0[0]);
@@ -61,8 +61,11 @@ fn a_login_that_no_image_needs_is_a_warning() {
     ] {
         let mut cluster = private("registry.example.com", "1");
         cluster.registry_login(registry, "bot", "second");
-        let said = format!("{:?}", found(&cluster));
-        assert!(said.contains(title) && said.contains(help), "{said}");
+        let message = format!("{:?}", found(&cluster));
+        assert!(
+            message.contains(title) && message.contains(help),
+            "{message}"
+        );
     }
 }
 

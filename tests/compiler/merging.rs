@@ -69,7 +69,7 @@ fn branches_that_change_different_things_merge_and_are_fresh() {
     let root = tempfile::tempdir().unwrap();
     let dir = format!("{}/generated", root.path().display());
     let run = |changes: &[&str], mode| {
-        sync(&files(changes), dir.as_str().into(), &Scope::Whole, mode).unwrap()
+        sync(&files(changes), dir.as_str().into(), &Scope::All, mode).unwrap()
     };
     let git = |typed: &str| {
         let mut git = Command::new("git");

@@ -31,10 +31,10 @@ fn the_pod_of_a_migration_reaches_the_database_and_gets_no_requests() {
     let name = notes["current-job"].as_str().unwrap();
     assert!(read(&compiled, "test/k3s/kustomization.yaml").contains("migrations/web.yaml"));
     assert!(read(&compiled, "test/k3s/groups/web.yaml").contains(name));
-    let kept = &named("Job", name)["metadata"]["annotations"];
-    assert_eq!(kept["kustomize.toolkit.fluxcd.io/prune"], "disabled");
+    let annotations = &named("Job", name)["metadata"]["annotations"];
+    assert_eq!(annotations["kustomize.toolkit.fluxcd.io/prune"], "disabled");
     assert_eq!(
-        kept["argocd.argoproj.io/sync-options"],
+        annotations["argocd.argoproj.io/sync-options"],
         "Prune=false,Delete=false"
     );
     let job = &named("Job", name)["spec"];

@@ -72,8 +72,8 @@ fn assert_errors(cluster: &Cluster, expected: &[&str]) {
     let report = lurus_spec::compile_plans(cluster).err().unwrap_or_default();
     let errors = report
         .iter()
-        .filter(|own| own.severity == lurus_spec::report::Severity::Error);
-    let mut codes = Vec::from_iter(errors.map(|own| own.code.unwrap().as_str()));
+        .filter(|finding| finding.severity == lurus_spec::report::Severity::Error);
+    let mut codes = Vec::from_iter(errors.map(|finding| finding.code.unwrap().as_str()));
     codes.sort_unstable();
     assert_eq!(codes, expected, "{report:#?}");
 }

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
 use lurus_spec::model::{Host, ImagePin};
-use lurus_spec::plan::{Act, Body, ConfigFile, Plan, Text, Workload};
+use lurus_spec::plan::{Body, ConfigFile, MemberAction, Plan, Text, Workload};
 use lurus_spec::prelude::*;
 use lurus_spec::yaml::Node;
 use lurus_spec::{Compiled, image, name, size};
@@ -49,10 +49,10 @@ const PACKAGES: &[(&str, &[&str])] = &[
 ];
 
 /// Images of applications: their authors know what is in them.
-pub(crate) fn is_own(image: &str) -> bool {
+pub(crate) fn is_application(image: &str) -> bool {
     ["calciumion/", "example/", "ghcr.io/lurus/lurus-"]
         .iter()
-        .any(|own| image.starts_with(own))
+        .any(|prefix| image.starts_with(prefix))
 }
 
 /// What the image of a workload has; `None` if it is not ours to know.
@@ -63,15 +63,15 @@ fn has(workload: &Workload) -> Option<BTreeSet<&str>> {
     };
     let image = workload.image.repository();
     let Some(build) = &workload.build else {
-        return (!is_own(image)).then(|| public(image));
+        return (!is_application(image)).then(|| public(image));
     };
-    let (_, recipe) = build
-        .recipe
+    let (_, dockerfile) = build
+        .dockerfile
         .rsplit_once("\nFROM ")
         .expect("a recipe has a base");
-    let base = recipe.split([':', '\n']).next().unwrap_or_default();
+    let base = dockerfile.split([':', '\n']).next().unwrap_or_default();
     let mut programs = public(base);
-    for line in recipe.lines() {
+    for line in dockerfile.lines() {
         let words: Vec<&str> = line.split([' ', '\'', '=']).collect();
         let packages = PACKAGES
             .iter()
@@ -87,7 +87,7 @@ fn has(workload: &Workload) -> Option<BTreeSet<&str>> {
 }
 
 /// A text in which everything that differs between members is unknown.
-fn plain(text: &Text) -> String {
+fn mask_symbols(text: &Text) -> String {
     text.resolve(|_| shell::UNKNOWN.to_string())
 }
 
@@ -96,7 +96,9 @@ fn script(file: &ConfigFile) -> Option<String> {
     let is_script = file.name.ends_with(".py") || file.name.ends_with(".sh");
     match &file.body {
         _ if !is_script => None,
-        Body::Lines(text) | Body::Commented(_, text) | Body::Plain(text) => Some(plain(text)),
+        Body::Lines(text) | Body::Commented(_, text) | Body::Plain(text) => {
+            Some(mask_symbols(text))
+        }
         Body::Verbatim(text) => Some(text.clone()),
         Body::Yaml(_) | Body::Json(_) | Body::Xml(_) => None,
     }
@@ -116,7 +118,7 @@ fn in_file(file: &ConfigFile) -> BTreeSet<String> {
 fn in_settings(key: &str, node: &Node) -> BTreeSet<String> {
     match node {
         Node::Str(text) | Node::Block(text) if key.ends_with("command") => {
-            shell::in_script(&plain(&text.as_str().into()))
+            shell::in_script(&mask_symbols(&text.as_str().into()))
         }
         Node::Seq(items) => items
             .iter()
@@ -154,50 +156,55 @@ fn in_python(script: &str) -> BTreeSet<String> {
 
 /// What is called in the members of a workload, each with where.
 fn calls<'p>(plan: &'p Plan, workload: &'p Workload) -> Vec<(String, BTreeSet<String>)> {
-    let words = |words: &[Text]| shell::in_words(words.iter().map(plain));
+    let args = |args: &[Text]| shell::programs_in_argv(args.iter().map(mask_symbols));
     let mut calls = Vec::new();
     // Without a program of its own, the entrypoint of the image gets the command, which may be no more than options.
     if let Some(program) = workload.program {
         calls.push((
             "its program".to_owned(),
-            shell::in_words([program.to_owned()]),
+            shell::programs_in_argv([program.to_owned()]),
         ));
     } else if !workload
         .command
         .first()
-        .is_some_and(|word| plain(word).starts_with('-'))
+        .is_some_and(|word| mask_symbols(word).starts_with('-'))
     {
-        calls.push(("its command".to_owned(), words(&workload.command)));
+        calls.push(("its command".to_owned(), args(&workload.command)));
     }
     let health = workload.health.iter();
-    calls.extend(health.map(|health| ("its health check".to_owned(), words(&health.command))));
+    calls.extend(health.map(|health| ("its health check".to_owned(), args(&health.command))));
     let files = workload.all_config().flat_map(|folder| &folder.files);
     let files = files.filter(|file| !file.for_tools);
     calls.extend(files.map(|file| (file.name.to_string(), in_file(file))));
     let steps = plan.encrypted.values();
-    let orders = steps.flat_map(|own| {
-        own.rising
+    let orders = steps.flat_map(|candidate| {
+        candidate
+            .rising
             .iter()
-            .chain(&own.falling)
-            .chain(&own.plain_clients)
+            .chain(&candidate.falling)
+            .chain(&candidate.plaintext_clients)
     });
-    for order in orders.filter(|order| workload.members.iter().any(|own| own.name == order.member))
-    {
-        let words = shell::in_words(order.command.iter().cloned());
-        calls.push(("a step of encryption".to_owned(), words));
+    for order in orders.filter(|order| {
+        workload
+            .members
+            .iter()
+            .any(|candidate| candidate.name == order.member)
+    }) {
+        let args = shell::programs_in_argv(order.command.iter().cloned());
+        calls.push(("a step of encryption".to_owned(), args));
     }
     for procedure in plan.operations.values().flatten() {
-        let acts = procedure.steps.iter().flat_map(|step| &step.acts);
+        let acts = procedure.steps.iter().flat_map(|step| &step.actions);
         for (name, act) in acts {
-            let words = if let Act::Run(words) = act {
-                shell::in_words(words.iter().cloned())
-            } else if let Act::Instead(command) = act {
-                words(command)
+            let args = if let MemberAction::Run(args) = act {
+                shell::programs_in_argv(args.iter().cloned())
+            } else if let MemberAction::Instead(command) = act {
+                args(command)
             } else {
                 continue;
             };
             if workload.members.iter().any(|member| member.name == *name) {
-                calls.push((format!("`{}`", procedure.title), words));
+                calls.push((format!("`{}`", procedure.title), args));
             }
         }
     }
@@ -292,10 +299,10 @@ fn built_images_run_as_the_user_that_they_have() {
         let Some(build) = &workload.build else {
             continue;
         };
-        let recipe = &build.recipe;
-        let user = recipe.lines().rfind(|line| line.starts_with("USER "));
+        let dockerfile = &build.dockerfile;
+        let user = dockerfile.lines().rfind(|line| line.starts_with("USER "));
         assert_eq!(user, Some("USER postgres"), "{}", workload.name);
-        assert!(!recipe.contains("-alpine"), "{recipe}");
+        assert!(!dockerfile.contains("-alpine"), "{dockerfile}");
         assert_eq!(workload.unprivileged, Some(POSTGRES), "{}", workload.name);
         found += 1;
     }

@@ -10,7 +10,7 @@ use lurus_spec::prelude::*;
 use crate::rules::site::{NODE_1, NODE_3, NODES, ready_for_backups};
 
 /// Texts at the edges of what some type accepts. Most other texts are refused at once, and never reach a target.
-const WHOLE: &str = "0B|1B|1KiB|1MiB|3GiB|16777215TiB|18446744073709551615B|0ms|1ms|1s|90s|7d|213503982334d|1|80|65535|1%|100% above 16777215TiB|\
+const BOUNDARY_TEXTS: &str = "0B|1B|1KiB|1MiB|3GiB|16777215TiB|18446744073709551615B|0ms|1ms|1s|90s|7d|213503982334d|1|80|65535|1%|100% above 16777215TiB|\
     0.0.0.0/0|10.0.1.11/32|10.0.1.200|10.9.0.1:2379|every 6h|03:00|* * * * *|https://a.example.com/a@b?c=d|a.example.com|*.example.com|\
     gzip on;|a { b; }|lazyfree-lazy-expire yes|a@example.com|C.UTF-8|postgresql://a@b.example.com/c";
 const PIECES: [&str; 20] = [
@@ -43,7 +43,10 @@ fn text(random: &mut Rng) -> String {
     match random.u8(..3) {
         0 => word(random),
         1 => path(random),
-        _ => (*random.choice(&Vec::from_iter(WHOLE.split('|'))).unwrap()).to_owned(),
+        _ => (*random
+            .choice(&Vec::from_iter(BOUNDARY_TEXTS.split('|')))
+            .unwrap())
+        .to_owned(),
     }
 }
 

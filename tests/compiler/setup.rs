@@ -8,7 +8,7 @@ use crate::compiled::{compiled, read};
 use crate::rules::site::{NODES, empty};
 
 /// The edge is on the host that other tools take first, and the service is not.
-fn with_setup(words: [&'static str; 2]) -> Compiled {
+fn with_setup(args: [&'static str; 2]) -> Compiled {
     let mut cluster = empty().target("k3s");
     let web = Service::new("web", ImageRef::new("app"))
         .on([NODES[1]])
@@ -16,7 +16,7 @@ fn with_setup(words: [&'static str; 2]) -> Compiled {
         .port("http", 8000)
         .readiness(Check::http("/"))
         .liveness(Check::tcp());
-    let web = cluster.add(web.setup(words));
+    let web = cluster.add(web.setup(args));
     cluster.add(
         Nginx::new("edge")
             .on([NODES[0]])

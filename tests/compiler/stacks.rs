@@ -295,12 +295,12 @@ fn workers_and_backups_get_the_volume_of_the_application() {
         let local = lurus_spec::yaml::value(local).unwrap();
         assert!(local["volumes"].get(&name).is_some(), "{worker}");
         let order = &compiled.plans["k3s"].order;
-        let turn = |name: &str| {
+        let position_of = |name: &str| {
             order
                 .iter()
                 .position(|step| step.component.as_str() == name)
         };
-        assert!(turn(owner) < turn(worker), "{worker}");
+        assert!(position_of(owner) < position_of(worker), "{worker}");
     }
 }
 

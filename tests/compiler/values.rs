@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use lurus_spec::model::{Described as _, Host, KeyForm};
+use lurus_spec::model::{Described as _, Host, KeyFormat};
 use lurus_spec::prelude::*;
 use serde_json::Value as Json;
 
@@ -185,8 +185,8 @@ fn a_key_has_its_form_and_no_steps_to_rotate_it() {
     cluster.add(web().env("KEY", key));
     let compiled = compiled(&cluster);
     let plan = &compiled.plans["hosts"];
-    assert_eq!(plan.secrets[0].form, Some(KeyForm::Hex(64)));
-    assert!(plan.rotations[&secret!("web-key")].turns.is_empty());
+    assert_eq!(plan.secrets[0].form, Some(KeyFormat::Hex(64)));
+    assert!(plan.rotations[&secret!("web-key")].steps.is_empty());
 
     cluster.key("short", Key::hex(8));
     assert!(codes(&found(&cluster)).contains("L0102"));
@@ -269,21 +269,21 @@ fn a_volume_counts_in_both_claims() {
 
 #[test]
 fn a_mistake_that_services_share_is_reported_once_at_its_line() {
-    let findings = |mistake: fn(Service) -> Service| {
+    let findings = |error: fn(Service) -> Service| {
         let mut cluster = with_stores(Encryption::Off, |_| web().env("A", secret!("mail-token")));
         cluster.secret("mail-token");
         for name in ["one", "two"] {
-            cluster.add(mistake(Service::new(name, APP).on(NODES)));
+            cluster.add(error(Service::new(name, APP).on(NODES)));
         }
         found(&cluster).into_iter().collect::<Vec<_>>()
     };
-    let mistakes: [fn(Service) -> Service; 4] = [
+    let errors: [fn(Service) -> Service; 4] = [
         |service| service.env("A", Patroni::new("pg").reference().primary().dsn("ap")),
         |service| service.env("A_TOKEN", "hunter2"),
         |service| service.env("DB_HOST", "10.0.1.11"),
         |service| service.env("A", secret!("mail-tokn")),
     ];
-    let found = mistakes.map(findings);
+    let found = errors.map(findings);
     assert_eq!(found.each_ref().map(Vec::len), [1; 4], "{found:#?}");
     let typo = format!("{:?}", found[3]);
     assert!(typo.contains("did you mean `mail-token`?"), "{typo}");

@@ -79,16 +79,16 @@ fn a_step_fails_at_a_skip_that_no_list_allows() {
             .args(["-c", SCRIPT, step, printed])
             .output()
             .unwrap();
-        let said = String::from_utf8_lossy(&output.stdout);
-        assert_eq!(output.status.success(), passes, "{said}");
-        assert!(said.contains(reported), "{said}");
+        let stdout = String::from_utf8_lossy(&output.stdout);
+        assert_eq!(output.status.success(), passes, "{stdout}");
+        assert!(stdout.contains(reported), "{stdout}");
     }
 }
 
 #[test]
 fn a_step_that_changes_the_system_needs_consent() {
     let output = run_outside_ci("engine");
-    let said = String::from_utf8_lossy(&output.stderr);
-    assert_eq!(output.status.code(), Some(2), "{said}");
-    assert!(said.contains("restart Docker") && output.stdout.is_empty());
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert_eq!(output.status.code(), Some(2), "{stderr}");
+    assert!(stderr.contains("restart Docker") && output.stdout.is_empty());
 }

@@ -51,7 +51,9 @@ fn every_component_can_be_checked_and_its_failure_is_described() {
 fn every_built_in_check_with_an_expected_output_declares_its_gate() {
     for plan in plans() {
         for component in plan.operations.keys() {
-            let steps = plan.operations[component].iter().flat_map(|own| &own.steps);
+            let steps = plan.operations[component]
+                .iter()
+                .flat_map(|procedure| &procedure.steps);
             let declared: Vec<_> = steps.filter_map(|step| step.gate.as_ref()).collect();
             for step in plan.gates(component) {
                 assert!(declared.contains(&&step.gate), "{component}: {step:?}");
@@ -63,9 +65,9 @@ fn every_built_in_check_with_an_expected_output_declares_its_gate() {
 #[test]
 fn every_word_is_in_both_languages() {
     let mut missing: BTreeSet<String> = BTreeSet::new();
-    let mut look = |place: &str, words: &Words| {
-        if !words.is_translated() {
-            missing.insert(format!("{place}: {words}"));
+    let mut look = |place: &str, localized: &Words| {
+        if !localized.is_translated() {
+            missing.insert(format!("{place}: {localized}"));
         }
     };
     for plan in plans() {

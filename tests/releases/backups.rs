@@ -43,7 +43,7 @@ fn with_programs(fixture: &str) -> TempDir {
 
 /// The repository has a backup of one book, and one of two.
 fn assert_every_backup_restores(root: &Path) {
-    let backups = |words: &[&str]| python(root, &[&["backups.py"], words].concat());
+    let backups = |args: &[&str]| python(root, &[&["backups.py"], args].concat());
     backups(&["try", "shelf"]);
     // A new backup joins the old ones.
     backups(&["copy", "shelf"]);
@@ -51,9 +51,9 @@ fn assert_every_backup_restores(root: &Path) {
     let times = Vec::from_iter(list.lines().map(|line| &line["shelf  ".len()..][..22]));
     assert_eq!(times.len(), 3, "{list}");
     for (time, books) in times.into_iter().zip(["book 1", "book 1,book 2"]) {
-        let said = backups(&["restore", "shelf", time, "--yes"]);
-        let found = Vec::from_iter(said.lines().filter(|line| line.starts_with("book ")));
-        assert_eq!(found.join(","), books, "{said}");
+        let output = backups(&["restore", "shelf", time, "--yes"]);
+        let found = Vec::from_iter(output.lines().filter(|line| line.starts_with("book ")));
+        assert_eq!(found.join(","), books, "{output}");
     }
 }
 

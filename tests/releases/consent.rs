@@ -36,11 +36,11 @@ fn assert_every_consent_counts(release: Release, reason: &str) {
     let diff = "xtask diff shop --base HEAD --deny-dangers";
     repository.run(diff, 1);
     add(&repository, release, "shop queue");
-    let said = repository.run(diff, 0);
-    assert!(said.contains(reason), "{said}");
+    let output = repository.run(diff, 0);
+    assert!(output.contains(reason), "{output}");
 
     // A review lists the consents that no change uses.
-    let said = repository.run("xtask diff --base HEAD --markdown || true", 0);
+    let output = repository.run("xtask diff --base HEAD --markdown || true", 0);
     let files = WalkDir::new(fixture(release))
         .into_iter()
         .map(Result::unwrap);
@@ -50,7 +50,7 @@ fn assert_every_consent_counts(release: Release, reason: &str) {
     let unused = Vec::from_iter(terms.filter(|term| !term.starts_with("image redis")));
     assert!(unused.len() > 1, "{text}");
     for term in unused {
-        assert!(said.contains(term), "no `{term}` in {said}");
+        assert!(output.contains(term), "no `{term}` in {output}");
     }
 }
 

@@ -103,13 +103,16 @@ fn the_secrets_that_data_stores_are_known() {
 
 #[test]
 fn diff_shows_the_new_version_and_its_cost() {
-    let said = example_with_newer_prometheus().run("xtask diff --summary", 1);
-    assert!(said.contains("\n    Lurus 0.5.0 or earlier → "), "{said}");
-    assert!(!said.contains("in danger"), "{said}");
+    let output = example_with_newer_prometheus().run("xtask diff --summary", 1);
+    assert!(
+        output.contains("\n    Lurus 0.5.0 or earlier → "),
+        "{output}"
+    );
+    assert!(!output.contains("in danger"), "{output}");
     let tls = "the cluster encryption off → required, the new default";
-    assert!(said.contains(tls), "{said}");
+    assert!(output.contains(tls), "{output}");
     // Every change of a host's files has a cost.
-    assert!(said.contains("minimal/hosts/"), "{said}");
+    assert!(output.contains("minimal/hosts/"), "{output}");
 }
 
 #[test]

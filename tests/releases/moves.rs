@@ -7,7 +7,7 @@ use crate::repository::printed;
 #[test]
 #[ignore = "needs PostgreSQL and psycopg2"]
 fn a_move_of_0_3_goes_back_with_every_change() {
-    let said = printed(&Command::new("releases/move.sh").output().unwrap(), 0);
+    let output = printed(&Command::new("releases/move.sh").output().unwrap(), 0);
     let rows = "the source has: 1 kept, 2 changed, 4 added, 5 later\n";
-    assert!(said.ends_with(rows), "{said}");
+    assert!(output.ends_with(rows), "{output}");
 }

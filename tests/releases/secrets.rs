@@ -44,15 +44,24 @@ fn the_passwords_and_cas_of_0_2_stay_on_hosts_and_on_local() {
     let before = repository.run(ALL, 0);
     assert!(before.lines().count() > 60, "{before}");
     repository.upgrade();
-    let said = repository.run("commit; xtask secrets stores --ignore-unreachable", 0);
-    assert!(said.contains("`local` still shares 13 secrets"), "{said}");
+    let output = repository.run("commit; xtask secrets stores --ignore-unreachable", 0);
+    assert!(
+        output.contains("`local` still shares 13 secrets"),
+        "{output}"
+    );
 
     let after = repository.run(ALL, 0);
     let own = repository.read("generated/stores/local/secrets/.env");
     for line in before.lines() {
-        assert!(after.lines().any(|kept| kept == line), "{line} is lost");
+        assert!(
+            after.lines().any(|line_after| line_after == line),
+            "{line} is lost"
+        );
         if let Some(password) = line.strip_prefix("local/.env:") {
-            assert!(own.lines().any(|kept| kept == password), "{line}: {own}");
+            assert!(
+                own.lines().any(|line_after| line_after == password),
+                "{line}: {own}"
+            );
         }
     }
 }

@@ -151,7 +151,7 @@ fn a_token_or_a_url_for_each_cluster_tells_heartbeats_apart() {
         two_clusters(|name| Receiver::heartbeat("monitor", format!("{url}{name}"))),
         two_clusters(|_| Receiver::webhook("team", url)),
     ] {
-        let (report, _) = lurus_spec::check::check_beside(&clusters[1], &clusters[..1]);
+        let (report, _) = lurus_spec::check::check_against_earlier(&clusters[1], &clusters[..1]);
         assert!(!report.has_errors(), "{report:#?}");
     }
 }

@@ -9,7 +9,7 @@
 
 use std::collections::BTreeSet;
 
-use lurus_spec::check::{all_rules, check_accepted, check_beside};
+use lurus_spec::check::{all_rules, check_accepted, check_against_earlier};
 use lurus_spec::component::{Check, Cluster, Reach, Rule};
 use lurus_spec::model::{Inventory, Network};
 use lurus_spec::plan::Plan;
@@ -601,7 +601,7 @@ fn judge(code: &str, case: &Case) -> Report {
             let accepted: Vec<_> = compiled.iter().map(|one| &one.accepted[..]).collect();
             let mut report = check_accepted(&accepted);
             for (later, cluster) in clusters().iter().enumerate() {
-                report.extend(check_beside(cluster, &clusters()[..later]).0);
+                report.extend(check_against_earlier(cluster, &clusters()[..later]).0);
             }
             report.extend(compiled.into_iter().flat_map(|one| one.warnings));
             report

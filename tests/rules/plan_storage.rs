@@ -37,7 +37,7 @@ pub(crate) fn l1005() -> Plan {
 pub(crate) fn l1008() -> Plan {
     lowered::with("nats", |nats| {
         nats.build = Some(Build {
-            recipe: "FROM scratch\n".to_owned(),
+            dockerfile: "FROM scratch\n".to_owned(),
         });
     })
 }

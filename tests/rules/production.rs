@@ -38,7 +38,7 @@ fn etcd_does_not_shrink_to_one_member() {
     let compiled = lurus_spec::compile_plans(&alone()).unwrap();
     let mut workloads = compiled.plans["hosts"].workloads.iter();
     let etcd = workloads.find(|group| group.name.as_str() == "etcd");
-    let cost = compiled.record.left(etcd.unwrap(), 2);
+    let cost = compiled.record.removal_cost(etcd.unwrap(), 2);
     let Some(Cost::DataDanger(why)) = cost else {
         panic!("{cost:?}");
     };

@@ -2,7 +2,7 @@
 
 use super::site::{DATA, NODE_1, NODES, data, empty, hosts};
 use super::sketch::Sketch;
-use lurus_spec::component::{Reach, Served, Survival};
+use lurus_spec::component::{Reach, ServedBy, Survival};
 use lurus_spec::model::ImagePin;
 use lurus_spec::prelude::*;
 
@@ -121,7 +121,7 @@ pub(crate) fn l0407() -> Cluster {
         .endpoint("admin", Reach::Any)
         .needs("web", "http");
     cluster.add(web.declaring(|declaration| {
-        declaration.endpoints[0].served = Served::ByGroup {
+        declaration.endpoints[0].served = ServedBy::ByGroup {
             group: name!("wbe"),
             port: "http".into(),
         };

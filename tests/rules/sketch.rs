@@ -181,7 +181,7 @@ impl Sketch {
         let promise = Promise {
             losing: Setting::new(losing, Origin::caller()),
             decided_by: "copies",
-            back_within,
+            rto: back_within,
             hosts: self.meta.hosts().to_vec(),
             pass: None,
         };
@@ -263,7 +263,7 @@ impl Component for Sketch {
         self.promises.iter().map(|(store, _)| store).collect()
     }
 
-    fn promises(&self, _site: &Site<'_>, store: &Name) -> Option<Promise> {
+    fn recovery_objectives(&self, _site: &Site<'_>, store: &Name) -> Option<Promise> {
         let mut promises = self.promises.iter();
         let (_, promise) = promises.find(|(of, _)| of == store)?;
         Some(promise.clone())

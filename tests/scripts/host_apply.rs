@@ -157,14 +157,14 @@ fn each_hold_keeps_every_step_out() {
     ] {
         fs::write(state.join(mark), "{}\n").unwrap();
         let output = Command::new("sh").arg(new.join("apply.sh")).output();
-        let said = String::from_utf8(output.unwrap().stderr).unwrap();
-        assert!(said.contains(expected), "{mark}: {said}");
+        let stderr = String::from_utf8(output.unwrap().stderr).unwrap();
+        assert!(stderr.contains(expected), "{mark}: {stderr}");
         fs::remove_file(state.join(mark)).unwrap();
     }
 }
 
 /// What the script of a host prints with another ending than `main`.
-fn says(cluster: &Cluster, host: &str, ending: &str) -> String {
+fn script_output(cluster: &Cluster, host: &str, ending: &str) -> String {
     let root = folder(&[]);
     write_host(cluster, host, root.path());
     let path = root.path().join("apply.sh");
@@ -181,17 +181,23 @@ fn no_duty_of_the_first_host_is_skipped_on_another() {
     let web = Service::new("web", ImageRef::new("app")).on(NODES.into_iter().take(3));
     cluster.add(web.migrate(["migrate"]));
     let migrates = "has_container() { false; }; migrate() { echo \"$1 migrates\"; }; migrations";
-    assert_eq!(says(&cluster, "node-2", migrates), "web migrates\n");
+    assert_eq!(
+        script_output(&cluster, "node-2", migrates),
+        "web migrates\n"
+    );
     let with_all = format!("has_all_hosts=yes; {migrates}");
-    assert_eq!(says(&cluster, "node-2", &with_all), "");
-    assert_eq!(says(&cluster, "node-1", &with_all), "web migrates\n");
+    assert_eq!(script_output(&cluster, "node-2", &with_all), "");
+    assert_eq!(
+        script_output(&cluster, "node-1", &with_all),
+        "web migrates\n"
+    );
 
     let stops = |host, flags| {
         let doubles =
             "is_ready() { :; }; has_container() { :; }; prints() { false; }; TIME_LIMIT=0";
         let visit =
             "stop() { [ \"$store\" != pg ] || { check_store; echo stops; }; }; each_member stop";
-        says(&cluster, host, &format!("{doubles} {flags}; {visit}"))
+        script_output(&cluster, host, &format!("{doubles} {flags}; {visit}"))
     };
     assert!(stops("node-1", "").contains("pg-1 keeps running, because pg cannot spare it"));
     assert!(stops("node-2", "").contains("pg has its checks on node-1"));
@@ -216,8 +222,8 @@ fn a_failed_migration_asks_the_database_what_has_blocked_it() {
         ("node-1", "pg-1-1 sh /etc/patroni/locks.sh report\n"),
         ("node-2", "names the blocking session'\n"),
     ] {
-        let said = says(&cluster, host, fails);
-        assert!(said.ends_with(expected), "{said}");
+        let output = script_output(&cluster, host, fails);
+        assert!(output.ends_with(expected), "{output}");
     }
 }
 

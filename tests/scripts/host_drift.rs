@@ -9,7 +9,7 @@ use crate::doubles::{folder, shell};
 use crate::rules::site::{NODES, empty};
 
 /// An engine that knows where the files are, their services, and its containers.
-const ENGINE: &str = r#"#!/bin/sh
+const MOCK_DOCKER: &str = r#"#!/bin/sh
 case $* in
     compose*) cat services ;;
     *working_dir*) echo 'name: lurus-test' > test/docker-compose.yml; echo "$PWD/test" ;;
@@ -46,7 +46,7 @@ fn a_host_reports_what_was_changed_by_hand() {
         .map(|(name, state, image, digest)| format!("1\t{name}\t{state}\t\t{image}\t{digest}\t\n"));
     let containers = containers.concat();
     let folder = folder(&[
-        ("docker", ENGINE),
+        ("docker", MOCK_DOCKER),
         ("nft", "#!/bin/sh\ncat loaded\n"),
         ("unshare", "#!/bin/sh\ncat described\n"),
         ("openssl", OPENSSL),
@@ -90,8 +90,8 @@ fn a_host_reports_what_was_changed_by_hand() {
     }
     let output = shell(&folder, "tell").output().expect("a shell");
     assert!(output.status.success(), "{output:?}");
-    let told = folder.path().join("described_differences.prom");
-    let told = fs::read_to_string(told).expect("what it told");
+    let metrics_file = folder.path().join("described_differences.prom");
+    let metrics_file = fs::read_to_string(metrics_file).expect("what it told");
     let expected = r#"# TYPE described_differences gauge
 described_differences{what="/etc/nftables.conf differs from the committed one"} 1
 described_differences{what="b-1 (store:6) was not made from the files on this host"} 1
@@ -100,7 +100,7 @@ described_differences{what="d-1 is no longer described"} 1
 described_differences{what="the firewall has `iifname \"eth9\" accept`, which is not described"} 1
 described_differences{what="the firewall lacks `tcp dport 22 accept`"} 1
 "#;
-    let (differences, certificates) = told.split_at(expected.len());
+    let (differences, certificates) = metrics_file.split_at(expected.len());
     assert_eq!(differences, expected);
     // 2030-01-02 03:04:05 in UTC. What is no certificate hides no other one.
     let expected = r#"# TYPE certificate_expiry_timestamp_seconds gauge

@@ -106,29 +106,29 @@ impl Home {
         fs::read_to_string(self.path().join(name)).ok()
     }
 
-    fn run(&self, words: &[&str]) -> Output {
+    fn run(&self, args: &[&str]) -> Output {
         let mut shell = Command::new("sh");
-        shell.arg(format!("{NEXT}/rollout.sh")).args(words);
+        shell.arg(format!("{NEXT}/rollout.sh")).args(args);
         shell.current_dir(self.path()).env("ROOT", self.path());
         shell.env("PATH", linux_path(self.path()));
         shell.output().unwrap()
     }
 
     /// Whether the script did it.
-    fn does(&self, words: &[&str]) -> bool {
-        self.run(words).status.success()
+    fn succeeds(&self, args: &[&str]) -> bool {
+        self.run(args).status.success()
     }
 
     /// What the script prints for a word that has to succeed.
     #[track_caller]
-    fn says(&self, word: &str) -> String {
+    fn output_of(&self, word: &str) -> String {
         let output = self.run(&[word]);
         assert!(output.status.success(), "{output:?}");
         String::from_utf8(output.stdout).unwrap()
     }
 
     /// What its programs were told to change since the last call.
-    fn told(&self) -> String {
+    fn take_changes(&self) -> String {
         let told = self.text("told").unwrap_or_default();
         self.write("told", "");
         told
@@ -150,7 +150,7 @@ fn files_are_replaced_and_the_older_ones_kept_until_all_is_done() {
     ] {
         home.write(&format!("{NEXT}/{name}"), text);
     }
-    home.says("put");
+    home.output_of("put");
     for folder in [HOME, STATE, &format!("{HOME}/provided")] {
         let mode = fs::metadata(home.path().join(folder))
             .unwrap()
@@ -163,7 +163,7 @@ fn files_are_replaced_and_the_older_ones_kept_until_all_is_done() {
     let text = |name: &str| home.text(&format!("{HOME}/{name}"));
     // Whoever repeats it does not lose the files that the members were made from.
     for _ in 0..2 {
-        home.says("take");
+        home.output_of("take");
         assert_eq!(text("changed").as_deref(), Some("new"));
         assert_eq!(
             home.text(&format!("{STATE}/before/changed")).as_deref(),
@@ -174,7 +174,7 @@ fn files_are_replaced_and_the_older_ones_kept_until_all_is_done() {
         assert_eq!(text(".env").as_deref(), Some("A=1"));
         assert_eq!(text("provided/web/tls.key").as_deref(), Some("secret"));
     }
-    home.says("done");
+    home.output_of("done");
     assert!(!home.path().join(STATE).join("before").exists());
     assert_eq!(text("provided/web/tls.key"), None);
     assert_eq!(text("dump.sql").as_deref(), Some("not ours"));
@@ -190,20 +190,20 @@ fn running_members_keep_their_programs_while_these_move_to_lib_and_back() {
     let text = |name: &str| home.text(&format!("{HOME}/{name}"));
     home.receives_of(&beside);
     home.write(&format!("{NEXT}/{old}"), "older");
-    home.says("put");
+    home.output_of("put");
     // After `put`, the operator has yet to restart the members.
     for word in ["take", "take", "put", "take"] {
         home.receives_of(&shared);
-        home.says(word);
+        home.output_of(word);
         assert_eq!(text(old), Some(text(new).unwrap()), "{word}");
     }
-    home.says("done");
+    home.output_of("done");
     assert_eq!(text(old), None);
 
     home.receives_of(&beside);
-    home.says("take");
+    home.output_of("take");
     assert!(text(new).is_some() && text("config/pg-1/pgbackrest/entrypoint.sh").is_some());
-    home.says("done");
+    home.output_of("done");
     assert!(text(new).is_none() && text(old).is_some());
 }
 
@@ -213,13 +213,13 @@ fn a_folder_of_the_same_name_is_left_alone() {
     home.write("home/test/.env", "the only copy");
     home.write(&format!("{HOME}/notes"), "");
     assert!(
-        home.says("survey")
+        home.output_of("survey")
             .contains("has files that are not this cluster's")
     );
-    assert!(!home.does(&["set-up"]));
-    assert_eq!(home.told().replace("iptables -S INPUT\n", ""), "");
+    assert!(!home.succeeds(&["set-up"]));
+    assert_eq!(home.take_changes().replace("iptables -S INPUT\n", ""), "");
     fs::remove_dir_all(home.path().join(HOME)).unwrap();
-    home.says("put");
+    home.output_of("put");
     assert_eq!(
         home.text("home/test/.env").as_deref(),
         Some("the only copy")
@@ -236,20 +236,20 @@ fn a_cpu_on_which_a_member_would_crash_is_refused() {
         let home = Home::new(DOCKER);
         home.receives_of(&cluster);
         home.write("proc/cpuinfo", cpuinfo);
-        home.says("survey")
+        home.output_of("survey")
     };
     let generic = "flags\t\t: fpu sse4_2 avx fma4 bmi1\n";
-    let said = survey("26.8.36.3", generic);
+    let output = survey("26.8.36.3", generic);
     for part in ["refuse logs-1 ", "lacks avx2 bmi2 fma:", "ClickHouse 26.3"] {
-        assert!(said.contains(part), "{said}");
+        assert!(output.contains(part), "{output}");
     }
     for (release, cpuinfo) in [
         ("26.3.9.8", generic),
         ("26.8.36.3", "flags\t\t: fpu fma bmi1 bmi2 avx2\n"),
         ("26.8.36.3", "Features\t: fp asimd\n"),
     ] {
-        let said = survey(release, cpuinfo);
-        assert!(!said.contains("refuse"), "{said}");
+        let output = survey(release, cpuinfo);
+        assert!(!output.contains("refuse"), "{output}");
     }
 }
 
@@ -260,7 +260,7 @@ fn a_firewall_that_would_drop_the_cluster_is_refused_and_one_that_is_off_is_not(
         // Ubuntu's unit is active in any case.
         home.write("enabled", "ufw\n");
         home.write(file, text);
-        home.says("survey").contains("refuse")
+        home.output_of("survey").contains("refuse")
     };
     assert!(!refused("ufw-status", "Status: inactive\n"));
     assert!(refused("ufw-status", "Status: active\n"));
@@ -304,15 +304,18 @@ fn what_is_not_ours_is_named_first() {
         "listeners",
         "tcp LISTEN 0 1 *:8080 *:* users:((\"nginx\",pid=1,fd=3))\ntcp LISTEN 0 1 127.0.0.1:25 *:*\nudp UNCONN 0 0 *:68 *:* users:((\"dhclient\",pid=2,fd=3))\n",
     );
-    let said = home.says("survey");
+    let output = home.output_of("survey");
     for text in [
         "60-lurus-test.conf on node-1 is not this cluster's",
         "note Docker keeps its own settings and is not restarted; these containers stay as they are: wiki;",
         "note chrony replaces systemd-timesyncd",
     ] {
-        assert!(said.contains(text), "{said}");
+        assert!(output.contains(text), "{output}");
     }
-    assert!(said.ends_with("servers\nport 8080/tcp nginx\n"), "{said}");
+    assert!(
+        output.ends_with("servers\nport 8080/tcp nginx\n"),
+        "{output}"
+    );
 }
 
 #[test]
@@ -320,11 +323,11 @@ fn packages_have_the_names_of_each_distribution_or_nothing_is_installed() {
     let installed = |candidates: &str| {
         let home = Home::new("exit 1");
         home.write("candidates", candidates);
-        let said = String::from_utf8(home.run(&["set-up"]).stderr).unwrap();
-        let told = home.told();
+        let stderr = String::from_utf8(home.run(&["set-up"]).stderr).unwrap();
+        let told = home.take_changes();
         let install = told.lines().find_map(|line| line.split_once(" install "));
         assert!(install.is_none_or(|(options, _)| options.contains("DPkg::Lock::Timeout")));
-        install.map_or(said, |(_, packages)| packages.to_owned())
+        install.map_or(stderr, |(_, packages)| packages.to_owned())
     };
     let ubuntu = "docker.io 27.5.1-0ubuntu3\ndocker-compose-v2 2.33.0+ds1-0ubuntu1\ndocker-compose 1.29.2-6ubuntu1\n";
     assert!(installed(ubuntu).ends_with(" docker-compose-v2"));
@@ -339,12 +342,12 @@ fn packages_have_the_names_of_each_distribution_or_nothing_is_installed() {
 fn a_set_up_that_stopped_in_the_middle_is_finished_by_the_next() {
     let home = Home::new(DOCKER);
     home.write("broken", "");
-    assert!(!home.does(&["set-up"]));
-    assert!(home.says("drift").contains("a set-up was interrupted"));
+    assert!(!home.succeeds(&["set-up"]));
+    assert!(home.output_of("drift").contains("a set-up was interrupted"));
     fs::remove_file(home.path().join("broken")).unwrap();
-    home.told();
-    home.says("set-up");
-    let told = home.told();
+    home.take_changes();
+    home.output_of("set-up");
+    let told = home.take_changes();
     for text in [
         "daemon-reload",
         "reload-or-restart chrony",
@@ -352,8 +355,8 @@ fn a_set_up_that_stopped_in_the_middle_is_finished_by_the_next() {
     ] {
         assert!(told.contains(text), "{told}");
     }
-    home.says("set-up");
-    assert!(!home.told().contains("restart"));
+    home.output_of("set-up");
+    assert!(!home.take_changes().contains("restart"));
 }
 
 /// A task that fell due in the middle of a first start failed, and `status` reported it until the next run.
@@ -366,11 +369,11 @@ fn timers_start_at_the_end_of_a_rollout_and_at_once_without_one() {
         if is_rollout {
             home.write(&format!("{STATE}/lock/by"), "somebody\n");
         }
-        home.says("set-up");
-        assert_eq!(home.told().contains(STARTED), !is_rollout);
-        assert_eq!(home.says("drift").contains("timers"), is_rollout);
-        home.says("put");
-        assert_eq!(home.told().contains(STARTED), is_rollout);
+        home.output_of("set-up");
+        assert_eq!(home.take_changes().contains(STARTED), !is_rollout);
+        assert_eq!(home.output_of("drift").contains("timers"), is_rollout);
+        home.output_of("put");
+        assert_eq!(home.take_changes().contains(STARTED), is_rollout);
         assert_eq!(home.text(&format!("{STATE}/timers")), None);
     }
 }
@@ -378,18 +381,18 @@ fn timers_start_at_the_end_of_a_rollout_and_at_once_without_one() {
 #[test]
 fn a_firewall_that_is_not_loaded_is_not_confirmed() {
     let home = Home::new(DOCKER);
-    home.says("set-up");
-    assert!(!home.does(&["reached"]));
+    home.output_of("set-up");
+    assert!(!home.succeeds(&["reached"]));
     assert_eq!(home.text("etc/nftables.conf"), None);
     home.write("loaded", "rules\n");
-    home.says("reached");
-    assert_eq!(home.says("drift"), "");
+    home.output_of("reached");
+    assert_eq!(home.output_of("drift"), "");
 }
 
 #[test]
 fn what_is_no_longer_described_is_stopped_and_removed() {
     let home = Home::new(DOCKER);
-    home.says("set-up");
+    home.output_of("set-up");
     let ours = home.text("etc/sysctl.d/60-lurus-test.conf").unwrap();
     let mut listed = home.text(&format!("{STATE}/system")).unwrap();
     for (name, text) in [
@@ -402,8 +405,8 @@ fn what_is_no_longer_described_is_stopped_and_removed() {
     }
     home.write(&format!("{STATE}/system"), &listed);
     home.write(&format!("{STATE}/units"), "chrony\nkeepalived\n");
-    home.says("set-up");
-    let told = home.told();
+    home.output_of("set-up");
+    let told = home.take_changes();
     let stopped = told
         .lines()
         .filter_map(|line| line.strip_prefix("systemctl disable --quiet --now "));
@@ -416,10 +419,10 @@ fn what_is_no_longer_described_is_stopped_and_removed() {
 #[test]
 fn a_member_that_does_not_get_ready_ends_the_rollout() {
     let ready = Home::new("echo web-1:running:healthy:0; echo form:exited::0");
-    assert!(ready.does(&["wait", "0", "web-1", "form"]));
+    assert!(ready.succeeds(&["wait", "0", "web-1", "form"]));
     for state in ["running:unhealthy:0", "exited::1", "restarting::1"] {
         let late = Home::new(&format!("echo 'web-1:{state}'"));
-        assert!(!late.does(&["wait", "0", "web-1"]), "{state}");
+        assert!(!late.succeeds(&["wait", "0", "web-1"]), "{state}");
     }
 }
 
@@ -430,8 +433,8 @@ fn an_image_that_cannot_be_had_ends_the_rollout() {
             "case $* in *config*) echo app:1 ;; 'image inspect'*) {has} ;; *pull*|*build*) exit 1 ;; esac"
         )
     };
-    assert!(Home::new(&engine("true")).does(&["images", "web-1"]));
-    assert!(!Home::new(&engine("exit 1")).does(&["images", "web-1"]));
+    assert!(Home::new(&engine("true")).succeeds(&["images", "web-1"]));
+    assert!(!Home::new(&engine("exit 1")).succeeds(&["images", "web-1"]));
 }
 
 #[test]
@@ -445,18 +448,18 @@ fn a_host_whose_containers_cannot_send_signals_is_refused() {
         esac"#,
     );
     home.write("container", r#"kill() { command kill "$1"; false; }"#);
-    let words: [&[&str]; 4] = [
+    let args: [&[&str]; 4] = [
         &["judge"],
         &["images", "web-1"],
         &["build", "web-1"],
         &["note-image", "b:1"],
     ];
-    for words in words {
-        let output = home.run(words);
+    for args in args {
+        let output = home.run(args);
         let error = String::from_utf8_lossy(&output.stderr);
         assert!(
             !output.status.success() && error.contains("cannot signal each other"),
-            "{words:?}: {error}"
+            "{args:?}: {error}"
         );
     }
     // No answer is no refusal, and no pass either. A pass is not repeated.
@@ -467,10 +470,10 @@ fn a_host_whose_containers_cannot_send_signals_is_refused() {
         (":", false),
     ] {
         home.write("container", container);
-        home.told();
-        home.says("judge");
+        home.take_changes();
+        home.output_of("judge");
         assert_eq!(
-            home.told().lines().any(|line| line == "run"),
+            home.take_changes().lines().any(|line| line == "run"),
             is_tried,
             "{container}"
         );
@@ -488,12 +491,12 @@ fn an_image_that_a_rebuild_has_replaced_is_removed_once_it_is_unused() {
     );
     for id in ["sha256:old", "sha256:new"] {
         home.write("built", id);
-        assert!(home.does(&["note-image", "app:1"]));
+        assert!(home.succeeds(&["note-image", "app:1"]));
     }
     for (used, removed) in [("yes", None), ("", Some("sha256:old\n"))] {
         home.write("used", used);
         home.receives();
-        home.says("put");
+        home.output_of("put");
         assert_eq!(home.text("removed").as_deref(), removed);
     }
 }
@@ -513,13 +516,13 @@ fn a_newer_compose_outdates_no_container_and_hides_no_change() {
         let file = format!("services:\n{web}  other:\n    command: {secrets:?}\n");
         home.write(&format!("{NEXT}/docker-compose.yml"), &file);
         home.write(&format!("{NEXT}/.env"), secrets);
-        home.says("put");
+        home.output_of("put");
     };
     let is_current = || {
         let functions = include_str!("../../lurus-spec/src/targets/hosts/hashes.sh");
         let script = format!("{functions}service_hashes lurus-test {HOME} {STATE}");
         home.write(&format!("{NEXT}/rollout.sh"), &script);
-        home.says("") == "web-1 old\n"
+        home.output_of("") == "web-1 old\n"
     };
     put("1g", "A=1\nB=1\n");
     home.write("version", "2.26.1-4");
@@ -549,11 +552,11 @@ fn on_hosts(hosts: u16) -> Cluster {
 fn chrony_learns_of_a_new_time_server_without_a_restart() {
     let home = Home::new(DOCKER);
     home.receives_of(&on_hosts(3));
-    home.says("set-up");
-    home.told();
+    home.output_of("set-up");
+    home.take_changes();
     home.receives_of(&on_hosts(4));
-    home.says("set-up");
-    let told = home.told();
+    home.output_of("set-up");
+    let told = home.take_changes();
     assert!(told.contains("chronyc reload sources"), "{told}");
     assert!(!told.contains("restart"), "{told}");
     assert!(home.text("etc/hosts").unwrap().contains(" node-4 "));
@@ -572,8 +575,8 @@ fn the_hosts_of_a_large_cluster_get_their_names_from_one_file() {
     shell.env("PATH", linux_path(home.path()));
     assert!(shell.current_dir(home.path()).status().unwrap().success());
     // Neither of these may remove them.
-    home.says("set-up");
-    assert!(!home.does(&["names"]));
+    home.output_of("set-up");
+    assert!(!home.succeeds(&["names"]));
     let names = home.text("etc/hosts").unwrap();
     assert!(names.starts_with("127.0.0.1 localhost\n# BEGIN test\n"));
     assert_eq!(names.matches("-lan\n").count(), 51);
@@ -606,14 +609,14 @@ fn a_host_sets_modes_itself_and_repairs_only_its_own_files() {
             chmod(format!("{folder}/{path}"), 0o750);
         }
         assert_eq!(
-            home.says("drift").contains(".env and 2 more"),
+            home.output_of("drift").contains(".env and 2 more"),
             folder == HOME
         );
-        home.says(word);
+        home.output_of(word);
         for (path, mode) in expected {
             assert_eq!(mode_of(format!("{HOME}/{path}")), mode, "{word}: {path}");
         }
-        assert!(!home.says("drift").contains("wrong mode"));
+        assert!(!home.output_of("drift").contains("wrong mode"));
     }
     assert_eq!(mode_of(format!("{HOME}/config/notes")), 0o600);
 }
@@ -625,7 +628,7 @@ fn an_image_of_another_architecture_is_refused_unless_it_can_run() {
     );
     let check = ["check-architecture", "web-1"];
     home.write("docker-image", "amd64");
-    assert!(home.does(&check));
+    assert!(home.succeeds(&check));
     home.write("docker-image", "arm64");
     let output = home.run(&check);
     let error = String::from_utf8_lossy(&output.stderr);
@@ -639,7 +642,7 @@ fn an_image_of_another_architecture_is_refused_unless_it_can_run() {
         ("proc/sys/fs/binfmt_misc/qemu-aarch64", "enabled"),
     ] {
         home.write(file, text);
-        assert!(home.does(&check), "{file}");
+        assert!(home.succeeds(&check), "{file}");
         home.write(file, "");
     }
 }
@@ -653,15 +656,15 @@ fn files_that_another_tool_has_copied_do_not_count_as_loaded() {
     };
     let kept = |copy: &str| home.text(&format!("{STATE}/{copy}/config/a")).unwrap();
     send("loaded");
-    home.says("take");
-    home.says("done");
+    home.output_of("take");
+    home.output_of("done");
     send("put");
-    home.says("put");
+    home.output_of("put");
     home.write(&format!("{HOME}/config/a"), "copied");
     send("today");
-    home.says("take");
+    home.output_of("take");
     assert_eq!(["before", "attempted"].map(kept), ["loaded", "copied"]);
-    home.says("done");
+    home.output_of("done");
     assert_eq!(kept("applied"), "today");
 }
 
@@ -679,7 +682,7 @@ fn an_issued_certificate_outlives_the_folder_of_the_cluster() {
     // Release 0.5 has it here.
     home.write(&served, "issued");
     for _ in 0..2 {
-        home.says("take");
+        home.output_of("take");
         assert_eq!(home.text(&served).as_deref(), Some("issued"));
         fs::remove_dir_all(home.path().join(HOME).join("provided")).unwrap();
     }
@@ -689,12 +692,12 @@ fn an_issued_certificate_outlives_the_folder_of_the_cluster() {
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn a_member_is_started_from_older_files_only_if_they_were_replaced() {
     let home = Home::new(r#"case $* in *" up "*) echo "$*" >> "$ROOT/started" ;; esac"#);
-    home.says("put");
+    home.output_of("put");
     home.receives();
-    assert!(home.does(&["revert", "web-1"]));
+    assert!(home.succeeds(&["revert", "web-1"]));
     assert_eq!(home.text("started"), None);
-    home.says("take");
-    assert!(home.does(&["revert", "web-1"]));
+    home.output_of("take");
+    assert!(home.succeeds(&["revert", "web-1"]));
     let started = home.text("started").unwrap();
     assert!(started.ends_with("before/docker-compose.yml up -d --no-deps web-1\n"));
 }

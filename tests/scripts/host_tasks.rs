@@ -15,7 +15,7 @@ echo "$*" >> told
 "#;
 
 /// An engine with the files of the host, in which there is one task. Its newest container is from `docker run`, and names no files.
-const ENGINE: &str = r#"#!/bin/sh
+const MOCK_DOCKER: &str = r#"#!/bin/sh
 case $* in
     *working_dir*) echo 'name: lurus-test' > docker-compose.yml; printf '\n%s\n' "$PWD" ;;
     *--services*) echo report ;;
@@ -53,8 +53,8 @@ fn a_timer_starts_without_the_past_and_a_paused_one_stays_paused() {
     let output = shell(&folder, "start").args(&timers).output();
     let output = output.expect("a shell");
     assert!(output.status.success(), "{output:?}");
-    let said = String::from_utf8_lossy(&output.stdout).into_owned();
-    assert_eq!(said, "lurus-test-paused.timer stays paused\n");
+    let stdout = String::from_utf8_lossy(&output.stdout).into_owned();
+    assert_eq!(stdout, "lurus-test-paused.timer stays paused\n");
     let told = fs::read_to_string(folder.path().join("told")).expect("what systemd was told");
     let started = [&timers[0], &timers[2]]
         .map(|timer| format!("stop {timer}\nclean --what=state {timer}\nenable --now {timer}\n"));
@@ -67,7 +67,7 @@ fn nothing_is_left_of_a_task_that_moved_to_another_host() {
     let line = |folder: &str, task: &str| format!("f {folder}/{task}.prom 0644 root root - 0\n");
     let folder = folder(&[
         ("systemctl", SYSTEMCTL),
-        ("docker", ENGINE),
+        ("docker", MOCK_DOCKER),
         ("compose.yml", ""),
     ]);
     let root = folder.path().display().to_string();

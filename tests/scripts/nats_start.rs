@@ -32,7 +32,7 @@ echo routes >>asked
 printf '{"routes": [], "num_routes": %s}' "$ROUTES""#;
 
 /// The leader's status of `nats-2`, the server that is started.
-fn heard(how: &str) -> String {
+fn leader_status(how: &str) -> String {
     format!(
         r#"{{"server":{{"name":"nats-1","id":"A"}},"data":{{"meta_cluster":{{"leader":"nats-1","replicas":[{{"name":"nats-2",{how},"peer":"b"}},{{"name":"nats-3","current":true,"active":1,"peer":"c"}}]}}}}}}"#
     )
@@ -66,17 +66,18 @@ fn end(leader: &str, routes: &str) -> (ExitStatus, usize) {
         .env("ROUTES", routes)
         .output()
         .expect("a shell");
-    let asked = fs::read_to_string(folder.path().join("asked")).expect("a file");
-    (output.status, asked.lines().count())
+    let requests = fs::read_to_string(folder.path().join("asked")).expect("a file");
+    (output.status, requests.lines().count())
 }
 
 #[test]
 fn a_server_that_its_leader_never_hears_begins_again() {
-    let never = heard(r#""current":false,"active":0,"lag":10"#);
+    let never = leader_status(r#""current":false,"active":0,"lag":10"#);
     assert_eq!(end(&never, "2").0.signal(), Some(15));
     let unknown = r#"{"server":{"name":"nats-1","id":"A"},"data":{"meta_cluster":{"leader":"nats-1","replicas":[{"name":"nats-3","current":true,"active":1,"peer":"c"}],"cluster_size":2}}}"#;
     assert_eq!(end(unknown, "2").0.signal(), Some(15));
-    let before = heard(r#""current":false,"offline":true,"active":405443845627,"lag":54233"#);
+    let before =
+        leader_status(r#""current":false,"offline":true,"active":405443845627,"lag":54233"#);
     assert_eq!(end(&before, "2").0.signal(), Some(15));
 }
 
@@ -92,18 +93,18 @@ fn a_server_without_connections_is_left_alone() {
 
 #[test]
 fn a_server_that_is_still_catching_up_is_left_alone() {
-    let behind = heard(r#""current":false,"active":434783599,"lag":3363"#);
-    let (status, asked) = end(&behind, "2");
+    let behind = leader_status(r#""current":false,"active":434783599,"lag":3363"#);
+    let (status, requests) = end(&behind, "2");
     assert_eq!(status.code(), Some(0));
     assert!(
-        asked > 10,
-        "it is not watched any more after {asked} requests"
+        requests > 10,
+        "it is not watched any more after {requests} requests"
     );
 }
 
 #[test]
 fn a_server_that_was_heard_is_watched_no_more() {
-    let heard = heard(r#""current":true,"active":434783599"#);
-    let (status, asked) = end(&heard, "2");
-    assert_eq!((status.code(), asked), (Some(0), 1));
+    let received = leader_status(r#""current":true,"active":434783599"#);
+    let (status, requests) = end(&received, "2");
+    assert_eq!((status.code(), requests), (Some(0), 1));
 }

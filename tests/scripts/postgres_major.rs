@@ -59,6 +59,6 @@ fn a_database_with_readers_of_its_changes_can_become_the_next_version() {
         ("pg_upgrade", UPGRADE),
     ]);
     let output = shell(&folder, "check.sh").output().expect("a shell");
-    let said = String::from_utf8_lossy(&output.stdout);
-    assert_eq!(said, "PostgreSQL 17 can become 18.\n");
+    let stdout = String::from_utf8_lossy(&output.stdout);
+    assert_eq!(stdout, "PostgreSQL 17 can become 18.\n");
 }

@@ -42,7 +42,7 @@ fn the_loop_beside_a_member_begins_again_when_it_ends() {
 const ROOM: &str = include_str!("../../lurus-spec/src/product/postgres/common/files/room.sh");
 
 /// A member whose disk has so much room at one look after the other. The server does not answer at the third one.
-const LOOKS: &str = r#"volume=. data=.
+const POLLS: &str = r#"volume=. data=.
 sql() { [ "$free" != 90 ] || return 1; case $* in *RESET*) echo accepts ;; *) echo refuses ;; esac >>said; }
 fallocate() { : >reserve; }
 . ./room.sh
@@ -57,7 +57,7 @@ done
 fn a_server_gets_the_room_that_was_kept_and_refuses_writes_until_there_is_more() {
     let folder = folder(&[
         ("room.sh", ROOM),
-        ("looks.sh", LOOKS),
+        ("looks.sh", POLLS),
         (
             "df",
             "#!/bin/sh\necho Filesystem\necho \"disk 9 9 $FREE 9% /\"\n",
@@ -65,9 +65,9 @@ fn a_server_gets_the_room_that_was_kept_and_refuses_writes_until_there_is_more()
     ]);
     let output = shell(&folder, "looks.sh").output().expect("a shell");
     assert!(output.status.success(), "{output:?}");
-    let said = fs::read_to_string(folder.path().join("said")).expect("a file");
+    let printed = fs::read_to_string(folder.path().join("said")).expect("a file");
     let expected = "2000 reserve \n600 reserve \n90 \nrefuses\n300 full \n300 full \naccepts\n600 \n900 \n1100 reserve \n";
-    assert_eq!(said, expected);
+    assert_eq!(printed, expected);
 }
 
 const BOOTSTRAP: &str =
@@ -91,8 +91,8 @@ fn only_one_run_changes_roles_at_a_time() {
     for mut run in runs {
         assert!(run.wait().expect("its end").success());
     }
-    let said = fs::read_to_string(folder.path().join("said")).expect("a file");
-    assert_eq!(said, "begins\nends\nbegins\nends\n");
+    let output = fs::read_to_string(folder.path().join("said")).expect("a file");
+    assert_eq!(output, "begins\nends\nbegins\nends\n");
 }
 
 const KEPT: &str = include_str!("../../lurus-spec/src/product/postgres/common/files/keep.sh");
@@ -120,10 +120,10 @@ fn a_new_primary_sends_the_log_again_that_the_former_one_may_not_have_sent() {
         fs::write(status.join(format!("{name}.done")), "").expect("a file");
     }
     let output = shell(&folder, "again.sh").output().expect("a shell");
-    let said = String::from_utf8(output.stdout).expect("a text");
+    let stdout = String::from_utf8(output.stdout).expect("a text");
     let expected = "0000000A0000000000000007.00000028.backup.done\n0000000A0000000000000007.ready\n0000000B.history.done\n\
                     0000000B0000000000000008.done\n";
-    assert_eq!(said, expected);
+    assert_eq!(stdout, expected);
     // Once is enough: the archive has them then.
     assert!(status.join("0000000A0000000000000007.done").exists());
 }

@@ -32,9 +32,9 @@ fn changed(how: &str, own: &str) -> (bool, String, Option<String>) {
     let mut run = shell(&folder, "run");
     let output = run.arg(how).env("REDIS_PASSWORD", own).output();
     let read = |name| fs::read_to_string(folder.path().join(name));
-    let told = read("told").expect("a file");
+    let commands = read("told").expect("a file");
     let succeeded = output.expect("a shell").status.success();
-    (succeeded, told, read("passwords").ok())
+    (succeeded, commands, read("passwords").ok())
 }
 
 #[test]
@@ -71,9 +71,9 @@ save
     ]);
     let mut compared = shell(&folder, "compare.sh");
     let output = compared.arg("cache-1=10.0.1.11:6379").output();
-    let said = String::from_utf8(output.expect("a shell").stdout).expect("text");
+    let printed = String::from_utf8(output.expect("a shell").stdout).expect("text");
     assert_eq!(
-        said,
+        printed,
         "user o'neil of cache-1 is not described\tredis-cli -h 10.0.1.11 -p 6379 acl deluser 'o'\\''neil'\n\
          cache-1 has maxmemory 1 instead of 2\tredis-cli -h 10.0.1.11 -p 6379 config set maxmemory '2'\n"
     );
@@ -97,10 +97,10 @@ fn a_shard_that_waits_for_its_share_is_told_apart_from_one_without_slots() {
             ("compare.sh", script.as_str()),
         ]);
         let mut run = shell(&folder, "compare.sh");
-        let words = emptied.split_whitespace().chain(["redis-1=10.0.1.11:7001"]);
-        let output = run.args(words).output().expect("a shell");
-        let said = String::from_utf8(output.stdout).expect("text");
-        let about = said.lines().find(|line| line.starts_with("redis-1 "));
+        let args = emptied.split_whitespace().chain(["redis-1=10.0.1.11:7001"]);
+        let output = run.args(args).output().expect("a shell");
+        let stdout = String::from_utf8(output.stdout).expect("text");
+        let about = stdout.lines().find(|line| line.starts_with("redis-1 "));
         about.unwrap_or_default().to_owned()
     };
     let marked = "library_name\nunfilled\nengine\nLUA\n";

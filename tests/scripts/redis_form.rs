@@ -67,7 +67,7 @@ const MEMBERS: &str = "\
 ";
 
 /// The script of a cluster of three shards, in a folder with these members.
-fn task(members: &str, later: &str, told: &str) -> (TempDir, String) {
+fn task(members: &str, later: &str, commands: &str) -> (TempDir, String) {
     let mut cluster = empty();
     cluster.omit(TargetFeature::Hosts, "local");
     cluster.add(RedisCluster::new("redis").on(NODES));
@@ -79,38 +79,38 @@ fn task(members: &str, later: &str, told: &str) -> (TempDir, String) {
         ("timeout", "#!/bin/sh\nshift\nexec \"$@\"\n"),
         ("members", members),
         ("later", later),
-        ("told", told),
+        ("told", commands),
     ]);
     (folder, read(&compiled(&cluster), script).to_owned())
 }
 
 /// Runs the script, and returns what the members were told.
-fn told(folder: &TempDir, script: &str) -> String {
+fn received_commands(folder: &TempDir, script: &str) -> String {
     fs::write(folder.path().join("form.sh"), script).expect("a file");
     let output = shell(folder, "form.sh").output().expect("a shell");
-    let said = String::from_utf8_lossy(&output.stdout);
-    assert!(output.status.success(), "{said}");
+    let stdout = String::from_utf8_lossy(&output.stdout);
+    assert!(output.status.success(), "{stdout}");
     fs::read_to_string(folder.path().join("told")).expect("a file")
 }
 
 #[test]
 fn members_that_all_moved_find_each_other_again() {
     let (folder, script) = task(MEMBERS, "", "");
-    let told = told(&folder, &script);
+    let commands = received_commands(&folder, &script);
     for expected in [
         "7001 CLUSTER MEET 10.0.1.12 7002 17002",
         "7006 CLUSTER MEET 10.0.1.11 7001 17001",
         "7005 CLUSTER REPLICATE 0000000000000000000000000000000000007002",
     ] {
         assert!(
-            told.lines().any(|line| line == expected),
-            "{expected}\n{told}"
+            commands.lines().any(|line| line == expected),
+            "{expected}\n{commands}"
         );
     }
     let only = |line: &str| line.contains(" MEET ") || line.contains(" REPLICATE ");
     assert!(
-        told.lines().all(only),
-        "no slot moves, and no role:\n{told}"
+        commands.lines().all(only),
+        "no slot moves, and no role:\n{commands}"
     );
 }
 
@@ -123,7 +123,12 @@ redis.register_function(\"unfilled\", function() end)
 
 /// What the members are told when a fourth shard is to have the slots of its line in the script. Its master was told `earlier`, and the
 /// shards have `before`.
-fn told_of_a_fourth(line: &str, earlier: &str, before: [&str; 4], later: [&str; 4]) -> String {
+fn commands_for_fourth_shard(
+    line: &str,
+    earlier: &str,
+    before: [&str; 4],
+    later: [&str; 4],
+) -> String {
     let members = |slots: [&str; 4]| {
         let [first, second, third, fourth] = slots;
         format!(
@@ -139,8 +144,11 @@ fn told_of_a_fourth(line: &str, earlier: &str, before: [&str; 4], later: [&str; 
     let last = "10923-16383 10.0.1.13:7003 10.0.1.12:7006\n";
     assert!(script.contains(last), "{script}");
     let fourth = format!("{last}{line} 10.0.1.14:7007 10.0.1.11:7008\n");
-    let told = told(&folder, &script.replace(last, &fourth));
-    told.strip_prefix(&met).expect("it was there").to_owned()
+    let commands = received_commands(&folder, &script.replace(last, &fourth));
+    commands
+        .strip_prefix(&met)
+        .expect("it was there")
+        .to_owned()
 }
 
 #[test]
@@ -157,22 +165,28 @@ fn only_a_new_or_an_emptied_shard_moves_slots() {
     };
     let ends = "7007 FUNCTION DELETE unfilled\n";
     assert_eq!(
-        told_of_a_fourth("12288-16383", JOINS, three, four),
+        commands_for_fourth_shard("12288-16383", JOINS, three, four),
         moved("7007=1") + ends
     );
     // It is marked before it belongs to the cluster: whatever is interrupted then, it gets its share.
     let blank = ["0-5460", "5461-10922", "10923-16383", "blank"];
     let met = "7001 CLUSTER MEET 10.0.1.14 7007 17007\n";
     assert_eq!(
-        told_of_a_fourth("12288-16383", "", blank, four),
+        commands_for_fourth_shard("12288-16383", "", blank, four),
         [JOINS, met, &moved("7007=1"), ends].concat()
     );
-    assert_eq!(told_of_a_fourth("-", "", four, three), moved("7007=0"));
-    assert_eq!(told_of_a_fourth("-", "", three, four), "");
+    assert_eq!(
+        commands_for_fourth_shard("-", "", four, three),
+        moved("7007=0")
+    );
+    assert_eq!(commands_for_fourth_shard("-", "", three, four), "");
     // Somebody gave the first shard less, or emptied the last one, and it stays so.
     let uneven = ["0-99", "100-8191", "8192-12287", "12288-16383"];
     for by_hand in [uneven, three] {
-        assert_eq!(told_of_a_fourth("12288-16383", "", by_hand, four), "");
+        assert_eq!(
+            commands_for_fourth_shard("12288-16383", "", by_hand, four),
+            ""
+        );
     }
 }
 
@@ -185,5 +199,5 @@ fn a_member_that_still_names_its_plaintext_port_is_not_met_again() {
     let (folder, script) = task(MEMBERS, "", &met);
     let own_port = CLIENT.replace("$at:$other@", "$at:$((other - 500 * (other == port)))@");
     fs::write(folder.path().join("redis-cli"), own_port).expect("a file");
-    assert_eq!(told(&folder, &script), met);
+    assert_eq!(received_commands(&folder, &script), met);
 }

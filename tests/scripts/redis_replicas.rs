@@ -49,9 +49,9 @@ fn started(files: &[(&str, &str)], waits: &str) -> Option<String> {
     let mut run = shell(&folder, "start.sh");
     let output = run.env("REDIS_PASSWORD", "0123456789abcdef").output();
     let output = output.expect("a shell");
-    let said = String::from_utf8_lossy(&output.stderr);
-    let told = fs::read_to_string(folder.path().join("told")).expect(&said);
-    let follows = told
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    let commands = fs::read_to_string(folder.path().join("told")).expect(&stderr);
+    let follows = commands
         .lines()
         .find_map(|line| line.strip_prefix("replicaof "));
     follows.map(str::to_owned)

@@ -59,22 +59,22 @@ fn stopped(replicas: &str) -> String {
         "while ! [ -e up ] && kill -0 {0}; do sleep 0.05; done; kill {0}",
         server.id()
     );
-    let told = Command::new("sh")
+    let commands = Command::new("sh")
         .args(["-c", &stop])
         .current_dir(folder.path())
         .status();
-    assert!(told.expect("a shell").success());
+    assert!(commands.expect("a shell").success());
     let ended = server.wait().expect("it ends");
-    let told = fs::read_to_string(folder.path().join("told")).expect("a file");
-    assert!(ended.success(), "{ended}: {told}");
-    told
+    let commands = fs::read_to_string(folder.path().join("told")).expect("a file");
+    assert!(ended.success(), "{ended}: {commands}");
+    commands
 }
 
 #[test]
 fn a_master_is_followed_by_a_replica_before_it_stops() {
-    let told = stopped(REPLICAS);
+    let commands = stopped(REPLICAS);
     let expected = "-h 10.0.1.13 -p 7005 cluster failover\nthe server stops\n";
-    assert_eq!(told, expected);
+    assert_eq!(commands, expected);
 }
 
 #[test]

@@ -88,15 +88,15 @@ fn run_in(member: &str, command: &[&str]) -> String {
             fs::write(format!("{root}{}/{name}", mount.to), text).unwrap();
         }
     }
-    let words = |key: &str| {
-        let words = service.0[key].as_array().unwrap().iter();
-        Vec::from_iter(words.map(|word| word.as_str().unwrap().trim_start_matches('/')))
+    let args = |key: &str| {
+        let args = service.0[key].as_array().unwrap().iter();
+        Vec::from_iter(args.map(|word| word.as_str().unwrap().trim_start_matches('/')))
     };
-    for tmpfs in words("tmpfs") {
+    for tmpfs in args("tmpfs") {
         fs::create_dir_all(folder.path().join(tmpfs.split_once(':').unwrap().0)).unwrap();
     }
     let mut env = Command::new("env");
-    env.args(words("entrypoint")).args(command);
+    env.args(args("entrypoint")).args(command);
     let output = env.current_dir(folder.path()).output().unwrap();
     assert!(output.status.success(), "{output:?}");
     String::from_utf8(output.stdout).unwrap()

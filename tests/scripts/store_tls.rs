@@ -24,8 +24,8 @@ fn file(state: Encryption, member: &str, name: &str) -> String {
 }
 
 /// What a script that has to succeed prints.
-fn run(folder: &TempDir, script: &str, words: &[&str]) -> String {
-    let output = shell(folder, script).args(words).output().expect("a shell");
+fn run(folder: &TempDir, script: &str, args: &[&str]) -> String {
+    let output = shell(folder, script).args(args).output().expect("a shell");
     assert!(output.status.success(), "{output:?}");
     String::from_utf8(output.stdout).expect("text")
 }
@@ -69,8 +69,9 @@ fn a_replica_and_its_sentinel_turn_to_the_other_port() {
         ("next.sh", &file(Encryption::Accepted, "redis", "tls.sh")),
     ]);
     run(&folder, "tls.sh", &["yes"]);
-    let told = "config set tls-replication yes replica-announce-port 6389\nreplicaof master 6389\n";
-    assert_eq!(text(&folder, "told"), told);
+    let expected =
+        "config set tls-replication yes replica-announce-port 6389\nreplicaof master 6389\n";
+    assert_eq!(text(&folder, "told"), expected);
     let state = text(&folder, "sentinel.conf");
     assert!(
         state.starts_with("port 0\ntls-port 26379\n") && !state.contains(" 6379"),

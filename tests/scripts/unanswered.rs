@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use lurus_commands::tool::ExpectedOutput;
-use lurus_spec::plan::{Act, Plan};
+use lurus_spec::plan::{MemberAction, Plan};
 use lurus_spec::prelude::*;
 use lurus_spec::targets::Target as _;
 use lurus_spec::targets::hosts::{Hosts, quoted};
@@ -130,7 +130,7 @@ fn probes(plan: &Plan) -> impl Iterator<Item = (String, String)> {
             ("writable", console.and_then(|own| own.writable.as_ref())),
         ];
         all.into_iter().filter_map(move |(name, words)| {
-            let line = Hosts.asks(plan, group.members.first()?, words?)?;
+            let line = Hosts.query_command(plan, group.members.first()?, words?)?;
             Some((format!("{} {name}", group.name), line))
         })
     })
@@ -217,17 +217,17 @@ fn no_gate_passes_without_an_answer() {
     let plans = plans.chain(others.iter().map(|one| &one.plans["hosts"]));
     let mut lines = BTreeMap::new();
     for plan in plans {
-        for turn in &plan.order {
-            for step in plan.gates(&turn.component) {
-                let commands = step.acts.iter().map(|(_, act)| {
-                    let (Act::Run(words) | Act::OnHost(words)) = act else {
+        for start_step in &plan.order {
+            for step in plan.gates(&start_step.component) {
+                let commands = step.actions.iter().map(|(_, act)| {
+                    let (MemberAction::Run(words) | MemberAction::OnHost(words)) = act else {
                         panic!("{act:?}");
                     };
                     quoted(&Vec::from_iter(words.iter().map(String::as_str)))
                 });
                 let typed = Vec::from_iter(commands).join("; echo; ");
                 let line = ExpectedOutput::of(plan).line("0", &typed, step.expect);
-                lines.insert((step.gate.claim, turn.component.to_string()), line);
+                lines.insert((step.gate.claim, start_step.component.to_string()), line);
             }
         }
     }

@@ -16,13 +16,13 @@ use crate::rules::site::{NODE_1, NODE_3, ready_for_backups};
 const SECRET: &str = "what both sides know";
 
 /// A server of the volume `uploads`, and a folder for one backup.
-struct Trial {
+struct Fixture {
     folder: tempfile::TempDir,
     port: u16,
     server: Option<Child>,
 }
 
-impl Trial {
+impl Fixture {
     fn start() -> Self {
         let mut cluster = ready_for_backups([]);
         let web = Service::new("web", ImageRef::new("app")).on([NODE_1]);
@@ -63,11 +63,11 @@ impl Trial {
         self.path("volumes/uploads").join(name)
     }
 
-    fn command(&self, secret: &str, words: &[&str]) -> Command {
+    fn command(&self, secret: &str, args: &[&str]) -> Command {
         let mut command = Command::new("python3");
         command
             .arg(self.path("volumes.py"))
-            .args(words)
+            .args(args)
             .current_dir(self.path("backup"))
             .env("PATH", linux_path(&self.path("")))
             .env("VOLUMES_ROOT", self.path("volumes"))
@@ -79,8 +79,8 @@ impl Trial {
     }
 
     /// The number that it prints last, or why it failed.
-    fn run(&self, secret: &str, words: &[&str]) -> Result<u32, String> {
-        let output = self.command(secret, words).output().unwrap();
+    fn run(&self, secret: &str, args: &[&str]) -> Result<u32, String> {
+        let output = self.command(secret, args).output().unwrap();
         if !output.status.success() {
             return Err(String::from_utf8_lossy_owned(output.stderr));
         }
@@ -89,7 +89,7 @@ impl Trial {
     }
 }
 
-impl Drop for Trial {
+impl Drop for Fixture {
     fn drop(&mut self) {
         if let Some(server) = &mut self.server {
             server.kill().unwrap();
@@ -100,7 +100,7 @@ impl Drop for Trial {
 
 #[test]
 fn files_are_restored_as_they_were_and_overwrite_nothing() {
-    let trial = Trial::start();
+    let trial = Fixture::start();
     let (photo, notes) = (trial.upload("2026/a b\n照片.jpg"), trial.upload("-notes"));
     let large: Vec<u8> = (0..=250).cycle().take(3_000_000).collect();
     fs::write(&photo, &large).unwrap();
@@ -131,7 +131,7 @@ fn files_are_restored_as_they_were_and_overwrite_nothing() {
 
 #[test]
 fn a_truncated_archive_fails_its_restore_test() {
-    let trial = Trial::start();
+    let trial = Fixture::start();
     fs::write(trial.upload("photo"), vec![1; 100_000]).unwrap();
     assert_eq!(trial.run(SECRET, &["copy"]), Ok(1));
     let archive = trial.path("backup/volumes.tar");
@@ -141,7 +141,7 @@ fn a_truncated_archive_fails_its_restore_test() {
 
 #[test]
 fn a_task_with_another_secret_gets_no_files() {
-    let trial = Trial::start();
+    let trial = Fixture::start();
     let refused = trial.run("an outdated secret", &["copy"]).unwrap_err();
     assert!(refused.contains("cannot connect"), "{refused}");
     assert_eq!(trial.run(SECRET, &["copy"]), Ok(0));

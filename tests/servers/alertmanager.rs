@@ -97,7 +97,7 @@ impl Site {
     #[track_caller]
     fn run(&self, script: &str) -> String {
         self.attempt(script)
-            .unwrap_or_else(|said| panic!("{script}: {said}"))
+            .unwrap_or_else(|output| panic!("{script}: {output}"))
     }
 }
 
@@ -149,14 +149,14 @@ fn only_a_login_silences_alerts_and_an_upgrade_loses_none() {
     ] {
         assert_eq!(posted(&options), status, "{options}");
     }
-    let shown = site.run("get http://10.0.1.11:9090/api/v1/status/config");
-    assert!(!shown.contains("first-token"), "{shown}");
+    let preview_text = site.run("get http://10.0.1.11:9090/api/v1/status/config");
+    assert!(!preview_text.contains("first-token"), "{preview_text}");
 
     // Neither a peer without TLS joins, nor one with another program's certificate from the same CA.
     site.run("issue stranger DNS:pg-1; cannot_join; cannot_join --cluster.tls-config=/tls/gossip.yml; has_members 2");
 
     let rotation = plan.rotations.values().next().unwrap();
-    let RotationStep::Tell { command, .. } = &rotation.turns[0] else {
+    let RotationStep::Exec { command, .. } = &rotation.steps[0] else {
         panic!("clients would be refused: {rotation:?}");
     };
     let tell = format!("inside 2 {}", command.join(" "));

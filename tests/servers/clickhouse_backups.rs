@@ -14,7 +14,7 @@ use crate::compiled::{compiled, read};
 use crate::doubles::{folder, shell};
 use crate::rules::site::{NODE_1, NODE_2, empty};
 
-const ENGINE: &str = include_str!("clickhouse_backups/clickhouse.py");
+const SERVER_SCRIPT: &str = include_str!("clickhouse_backups/clickhouse.py");
 
 /// Lines of logs, a table without rows, and a view that keeps its rows in another table.
 const FILL: [&str; 5] = [
@@ -55,8 +55,8 @@ impl Server {
             folders.fold(text.to_owned(), |text, folder| text.replace(folder, "./"))
         };
         let folder = folder(&[
-            ("clickhouse-server", ENGINE),
-            ("clickhouse-client", ENGINE),
+            ("clickhouse-server", SERVER_SCRIPT),
+            ("clickhouse-client", SERVER_SCRIPT),
             ("config.xml", file("logs-1/clickhouse/config.xml").as_str()),
             ("users.xml", file("logs-1/clickhouse/users.xml").as_str()),
             ("start.sh", file("logs-1/clickhouse/start.sh").as_str()),
@@ -102,7 +102,7 @@ impl Server {
             .env("CLICKHOUSE_ADMIN_PASSWORD", "0123456789abcdef")
             .output()
             .expect("the program is installed");
-        let text = |said: &[u8]| String::from_utf8_lossy(said).trim().to_owned();
+        let text = |printed: &[u8]| String::from_utf8_lossy(printed).trim().to_owned();
         if output.status.success() {
             Ok(text(&output.stdout))
         } else {
@@ -112,8 +112,8 @@ impl Server {
 
     /// Runs the task that creates the table.
     fn create(&self) {
-        let said = self.run(&mut shell(&self.folder, "schema.sh"));
-        assert_eq!(said.as_deref(), Ok("logs.events keeps lines for 30 days"));
+        let output = self.run(&mut shell(&self.folder, "schema.sh"));
+        assert_eq!(output.as_deref(), Ok("logs.events keeps lines for 30 days"));
     }
 
     fn query(&self, query: &str) -> Result<String, String> {
@@ -128,9 +128,9 @@ impl Server {
     }
 
     /// Runs the program that copies, in this folder.
-    fn copies(&self, words: &str) -> Result<String, String> {
-        let words = words.split(' ');
-        self.run(Command::new("python3").arg("copies.py").args(words))
+    fn copies(&self, args: &str) -> Result<String, String> {
+        let args = args.split(' ');
+        self.run(Command::new("python3").arg("copies.py").args(args))
     }
 }
 
@@ -149,8 +149,8 @@ fn tested(rows: u32, compared: u32) -> Result<String, String> {
 
 #[track_caller]
 fn refused(outcome: Result<String, String>, why: &str) {
-    let said = outcome.expect_err("it is refused");
-    assert!(said.contains(why), "{said}");
+    let output = outcome.expect_err("it is refused");
+    assert!(output.contains(why), "{output}");
 }
 
 #[test]

@@ -4,7 +4,7 @@ use std::io::{BufRead as _, BufReader, Write as _};
 use std::net::TcpListener;
 
 use lurus_commands::tool::ExpectedOutput;
-use lurus_spec::plan::Act;
+use lurus_spec::plan::MemberAction;
 use lurus_spec::targets::hosts::quoted;
 use serde_json::{Value, json};
 
@@ -16,8 +16,8 @@ fn passes(component: &str, gate: usize, line: impl Fn(usize, String) -> String) 
     let minimal = SAMPLE.iter().find(|one| one.name.as_str() == "minimal");
     let plan = &minimal.expect("a cluster").plans["hosts"];
     let gate = &plan.gates(&component.parse().expect("a name"))[gate];
-    let lines = gate.acts.iter().enumerate().map(|(at, (_, act))| {
-        let (Act::Run(words) | Act::OnHost(words)) = act else {
+    let lines = gate.actions.iter().enumerate().map(|(at, (_, act))| {
+        let (MemberAction::Run(words) | MemberAction::OnHost(words)) = act else {
             panic!("{act:?}");
         };
         line(

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::process::Command;
 
-use lurus_spec::plan::Act;
+use lurus_spec::plan::MemberAction;
 use lurus_spec::prelude::*;
 use lurus_spec::product::nats::Subject;
 use serde_json::{Value, json};
@@ -30,11 +30,11 @@ pub(super) fn deployment(mut cluster: Cluster, nats: Nats) -> Value {
         (workload.name.to_string(), BTreeMap::from_iter(env))
     });
     let gates = plan.gates(&name).into_iter().map(|gate| {
-        let acts = gate.acts.iter().map(|(member, act)| {
-            let Act::Run(words) = act else {
+        let acts = gate.actions.iter().map(|(member, act)| {
+            let MemberAction::Run(args) = act else {
                 panic!("a gate has only commands");
             };
-            (member.as_str(), words)
+            (member.as_str(), args)
         });
         (Vec::from_iter(acts), gate.expect)
     });
@@ -97,8 +97,8 @@ pub(super) fn run_in(program: &str, scenario: &str, arguments: &[Value]) {
         .output()
         .expect("unshare is installed");
     print!("{}", String::from_utf8_lossy(&output.stdout));
-    let said = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success(), "{said}");
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "{stderr}");
 }
 
 #[test]

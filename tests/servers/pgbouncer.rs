@@ -30,8 +30,8 @@ fn passes(mode: &str, pool: PgBouncer) {
         .current_dir(folder.path())
         .output()
         .expect("bash is installed");
-    let said = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success(), "{said}");
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "{stderr}");
 }
 
 #[test]

@@ -11,11 +11,11 @@ use crate::doubles::folder;
 #[track_caller]
 fn succeeds(command: &mut Command) {
     let output = command.output().expect("the program is installed");
-    let said = [output.stdout, output.stderr].concat();
+    let printed = [output.stdout, output.stderr].concat();
     assert!(
         output.status.success(),
         "{}",
-        String::from_utf8_lossy(&said)
+        String::from_utf8_lossy(&printed)
     );
 }
 

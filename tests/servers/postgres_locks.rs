@@ -62,12 +62,12 @@ fn only_a_statement_that_holds_up_queries_is_canceled_and_its_blocker_is_named()
     for name in ["locks.sh", "member.sh"] {
         fs::write(server.path().join(name), patroni_file(&compiled, name)).unwrap();
     }
-    let said = server.says(STORY);
-    let [error, report] = Vec::from_iter(said.lines())[..] else {
-        panic!("{said}");
+    let output = server.output_of(STORY);
+    let [error, report] = Vec::from_iter(output.lines())[..] else {
+        panic!("{output}");
     };
-    assert!(error.contains("canceling statement"), "{said}");
+    assert!(error.contains("canceling statement"), "{output}");
     let blocker = "(user app, application forgetful, idle in transaction, open for ";
-    assert!(report.contains(blocker), "{said}");
-    assert!(server.says("cat log").contains(blocker));
+    assert!(report.contains(blocker), "{output}");
+    assert!(server.output_of("cat log").contains(blocker));
 }

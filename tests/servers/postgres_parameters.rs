@@ -64,7 +64,7 @@ fn a_parameter_that_is_removed_returns_to_its_default() {
         .arg(members.path())
         .output()
         .expect("bash is installed");
-    let said = [output.stdout, output.stderr].concat();
-    let said = String::from_utf8_lossy(&said);
-    assert!(output.status.success(), "{said}");
+    let printed = [output.stdout, output.stderr].concat();
+    let printed = String::from_utf8_lossy(&printed);
+    assert!(output.status.success(), "{printed}");
 }

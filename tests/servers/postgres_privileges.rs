@@ -57,13 +57,13 @@ impl Server {
     /// What `status` reports.
     #[track_caller]
     fn drift(&self) -> String {
-        self.says("sh ./differences.sh 2>&1")
+        self.output_of("sh ./differences.sh 2>&1")
     }
 
     /// `login` is a database and a role.
     #[track_caller]
     fn run(&self, login: &str, statements: &str) -> String {
-        self.says(&format!(
+        self.output_of(&format!(
             "psql -qAtXv ON_ERROR_STOP=1 {login} <<'SQL'\n{statements}\nSQL"
         ))
     }
@@ -71,10 +71,10 @@ impl Server {
     #[track_caller]
     fn refuses(&self, login: &str, statement: &str) {
         let output = self.shell(&format!("psql -Xc '{statement}' {login}"));
-        let said = String::from_utf8_lossy(&output.stderr);
+        let stderr = String::from_utf8_lossy(&output.stderr);
         let refusals = ["permission denied", "must be owner", "not permitted"];
         assert!(
-            refusals.iter().any(|refusal| said.contains(refusal)),
+            refusals.iter().any(|refusal| stderr.contains(refusal)),
             "{login}: {statement}: {output:?}"
         );
     }
@@ -172,7 +172,7 @@ fn what_a_migration_or_a_person_granted_stays() {
         "app app",
         "CREATE TABLE people (id int, salary int); CREATE TABLE \"It's\" (); GRANT SELECT ON \"It's\" TO anna",
     );
-    server.ask("ALTER ROLE anna CREATEDB CONNECTION LIMIT 9; GRANT pg_monitor TO anna");
+    server.query("ALTER ROLE anna CREATEDB CONNECTION LIMIT 9; GRANT pg_monitor TO anna");
     server.apply(&reads);
     server.run(
         "app app",
@@ -190,7 +190,7 @@ fn what_a_migration_or_a_person_granted_stays() {
         "TABLE \"It's\"; SELECT id FROM people; DELETE FROM orders; TABLE reports.sales; SHOW data_directory; CREATE DATABASE own",
     );
     let limit = "SELECT rolconnlimit FROM pg_roles WHERE rolname = 'anna'";
-    assert_eq!(server.ask(limit), "9");
+    assert_eq!(server.query(limit), "9");
 }
 
 #[test]
@@ -199,7 +199,7 @@ fn an_upgrade_lists_what_was_left_behind_and_takes_over_what_is_described() {
     let wide = |anna: SqlUser| anna.writes("app").replicates().creates_databases();
     let server = started(&with_anna(wide));
     // Release 0.7.0 granted the same, and recorded nothing.
-    server.ask("DELETE FROM pg_db_role_setting");
+    server.query("DELETE FROM pg_db_role_setting");
     server.apply(&with_anna(|anna| anna.reads("app")));
     server.run("app anna", "DELETE FROM orders");
     let drift = server.drift();
@@ -214,7 +214,7 @@ fn an_upgrade_lists_what_was_left_behind_and_takes_over_what_is_described() {
         assert!(drift.contains(&format!("role anna {left}")), "{drift}");
     }
     for line in drift.lines() {
-        server.says(line.split_once('\t').expect(line).1);
+        server.output_of(line.split_once('\t').expect(line).1);
     }
     assert_eq!(server.drift(), "");
     server.refuses("app anna", "DELETE FROM orders");
@@ -229,12 +229,12 @@ fn an_upgrade_lists_what_was_left_behind_and_takes_over_what_is_described() {
 #[ignore = "needs PostgreSQL; .ci/run has it"]
 fn a_restored_database_loses_what_has_left_the_description_since() {
     let server = started(&with_anna(|anna| anna.writes("app")));
-    server.says(
+    server.output_of(
         ". ./databases.sh && database_definition app | within postgres && database_properties app >properties \
          && dump_database app | load_database $incoming && within postgres <properties",
     );
     server.apply(&with_anna(|anna| anna.reads("app")));
-    server.says(". ./databases.sh && swap_database app $incoming app_before");
+    server.output_of(". ./databases.sh && swap_database app $incoming app_before");
     server.converge();
     server.run("app anna", "TABLE orders");
     server.refuses("app anna", "DELETE FROM orders");
@@ -245,17 +245,17 @@ fn a_restored_database_loses_what_has_left_the_description_since() {
 fn a_member_of_the_owner_leaves_its_tables_once_they_are_not_locked() {
     let server = started(&with_anna(|anna| anna.member_of("app")));
     server.run("app anna", "CREATE TABLE drafts (id serial)");
-    server.says(
+    server.output_of(
         "(psql -X app -c 'BEGIN; LOCK drafts; SELECT pg_sleep(600)' >/dev/null 2>&1 &)
          until psql -AtXc 'TABLE pg_stat_activity' | grep -q PgSleep; do sleep 0.1; done",
     );
     let reads = with_anna(|anna| anna.reads("app"));
     server.install(|name| patroni_file(&reads, name));
-    server.says("sh ./post_bootstrap.sh");
+    server.output_of("sh ./post_bootstrap.sh");
     let waits = "objects in database app belong to anna, and should belong to app\t";
     assert!(server.drift().contains(waits), "{}", server.drift());
 
-    server.ask("SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE wait_event = 'PgSleep'");
+    server.query("SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE wait_event = 'PgSleep'");
     server.converge();
     server.run("app anna", "TABLE drafts");
     server.refuses("app anna", "DROP TABLE drafts");
@@ -277,9 +277,9 @@ fn with_citus_each_object_gets_the_new_owner() {
         cluster.accept("L0804", "the image does not run here");
         cluster.add(HaProxy::new("haproxy").on(NODES).postgres(&pg));
         server.apply(&compiled(&cluster));
-        server.ask(&format!("ALTER DATABASE app OWNER TO {owner}"));
+        server.query(&format!("ALTER DATABASE app OWNER TO {owner}"));
     };
-    server.ask("CREATE DATABASE app");
+    server.query("CREATE DATABASE app");
     apply("anna");
     server.run(
         "app anna",
@@ -289,7 +289,7 @@ fn with_citus_each_object_gets_the_new_owner() {
     );
     apply("ben");
     let owned = "SELECT count(*) FROM pg_shdepend WHERE refobjid = 'anna'::regrole";
-    assert_eq!(server.ask(owned), "0");
+    assert_eq!(server.query(owned), "0");
     server.run("app ben", "INSERT INTO s.t DEFAULT VALUES");
 }
 

@@ -70,18 +70,18 @@ impl Server {
             folder,
             programs: programs.trim().to_owned(),
         };
-        server.says(
+        server.output_of(
             "chmod 755 . && mkdir -m 777 volume && printf 'pg1-path=%s/volume/data\\npg1-port=5432\\n' \"$PWD\" >pgbackrest.conf",
         );
         // The server refuses to run as root.
-        if server.says("id -u") == "0" {
-            server.says("chown -R nobody .");
+        if server.output_of("id -u") == "0" {
+            server.output_of("chown -R nobody .");
         }
-        server.says("initdb --auth=trust --username=postgres volume/data");
-        server.says(
+        server.output_of("initdb --auth=trust --username=postgres volume/data");
+        server.output_of(
             "printf \"%s = '%s'\\n\" listen_addresses '' unix_socket_directories \"$PWD\" >>volume/data/postgresql.conf",
         );
-        server.says("pg_ctl --pgdata=volume/data --log=log --wait start");
+        server.output_of("pg_ctl --pgdata=volume/data --log=log --wait start");
         server
     }
 
@@ -105,7 +105,7 @@ impl Server {
     }
 
     #[track_caller]
-    pub(super) fn says(&self, line: &str) -> String {
+    pub(super) fn output_of(&self, line: &str) -> String {
         let output = self.shell(line);
         assert!(output.status.success(), "{line}: {output:?}");
         String::from_utf8(output.stdout)
@@ -117,18 +117,20 @@ impl Server {
     /// What `restore.sh` says, which finds the data as it is.
     #[track_caller]
     fn restored(&self) -> String {
-        self.says("pg_ctl --pgdata=volume/data --wait stop");
+        self.output_of("pg_ctl --pgdata=volume/data --wait stop");
         // The server starts on the socket of the restored copy.
         let brings = "mkdir -p side && pg_ctl --pgdata=\"$1\" --log=log --wait --options=\"-k $PWD/side\" start\n";
         for (name, text) in [("recover.sh", brings), ("link.sh", "")] {
             fs::write(self.path().join(name), text).expect("a file");
         }
-        self.says("echo yes | LINK_ADDRESS=pg-1 PATRONI_SUPERUSER_PASSWORD=today sh restore.sh")
+        self.output_of(
+            "echo yes | LINK_ADDRESS=pg-1 PATRONI_SUPERUSER_PASSWORD=today sh restore.sh",
+        )
     }
 
     #[track_caller]
-    pub(super) fn ask(&self, statement: &str) -> String {
-        self.says(&format!("psql -qAtXd postgres <<'SQL'\n{statement}\nSQL"))
+    pub(super) fn query(&self, statement: &str) -> String {
+        self.output_of(&format!("psql -qAtXd postgres <<'SQL'\n{statement}\nSQL"))
     }
 }
 
@@ -151,17 +153,17 @@ fn after_a_restore_passwords_and_settings_are_those_of_today() {
     let described = read(described.expect("a cluster"), path);
     fs::write(server.path().join("contents.json"), described).expect("a file");
     let password = "SELECT rolpassword FROM pg_authid WHERE rolname = 'postgres'";
-    server.ask("ALTER ROLE postgres PASSWORD 'former'");
-    let former = server.ask(password);
-    server.says("echo '{\"synchronous_mode\": false}' >volume/data/patroni.dynamic.json");
-    let said = server.restored();
-    assert!(said.contains("PostgreSQL is back up to "), "{said}");
+    server.query("ALTER ROLE postgres PASSWORD 'former'");
+    let previous = server.query(password);
+    server.output_of("echo '{\"synchronous_mode\": false}' >volume/data/patroni.dynamic.json");
+    let output = server.restored();
+    assert!(output.contains("PostgreSQL is back up to "), "{output}");
     let json = |text: &str| serde_json::from_str::<serde_json::Value>(text).expect("JSON");
-    let settings = json(&server.says("cat volume/data/patroni.dynamic.json"));
+    let settings = json(&server.output_of("cat volume/data/patroni.dynamic.json"));
     assert_eq!(settings, json(described)["settings"]);
     assert_eq!(settings["synchronous_mode"], "quorum");
-    server.says("pg_ctl --pgdata=volume/data --log=log --wait start");
-    assert_ne!(server.ask(password), former);
+    server.output_of("pg_ctl --pgdata=volume/data --log=log --wait start");
+    assert_ne!(server.query(password), previous);
 }
 
 /// A subscription would go on from where its publisher is now, and nobody would be told of the rows in between.
@@ -169,21 +171,21 @@ fn after_a_restore_passwords_and_settings_are_those_of_today() {
 #[ignore = "needs PostgreSQL; .ci/run has it"]
 fn after_a_restore_nobody_skips_changes_in_silence() {
     let server = Server::start();
-    server.ask(
+    server.query(
         "CREATE DATABASE shop; CREATE PUBLICATION all_tables FOR ALL TABLES;
         CREATE SUBSCRIPTION items CONNECTION 'dbname=shop' PUBLICATION sold WITH (connect = false, slot_name = 'items');
         ALTER SUBSCRIPTION items ENABLE",
     );
-    let said = server.restored();
+    let output = server.restored();
     for part in [
         "CREATE SUBSCRIPTION items CONNECTION :'way' PUBLICATION sold ",
         "where the changes of postgres are read",
     ] {
-        assert!(said.contains(part), "{part}: {said}");
+        assert!(output.contains(part), "{part}: {output}");
     }
-    assert!(!said.contains("shop"), "{said}");
-    server.says("pg_ctl --pgdata=volume/data --log=log --wait start");
-    assert_eq!(server.ask("SELECT subenabled FROM pg_subscription"), "f");
+    assert!(!output.contains("shop"), "{output}");
+    server.output_of("pg_ctl --pgdata=volume/data --log=log --wait start");
+    assert_eq!(server.query("SELECT subenabled FROM pg_subscription"), "f");
 }
 
 /// Somebody may still look at it, and TimescaleDB has a worker in each of its databases.
@@ -191,11 +193,12 @@ fn after_a_restore_nobody_skips_changes_in_silence() {
 #[ignore = "needs PostgreSQL; .ci/run has it"]
 fn a_database_that_came_back_is_given_to_clients_while_it_is_in_use() {
     let server = Server::start();
-    server.ask("CREATE DATABASE shop");
-    server.ask("CREATE DATABASE shop_restored");
-    server.says("(psql -Xd shop_restored -c 'SELECT pg_sleep(60)' >/dev/null 2>&1 &); sleep 1");
-    server.says("sh one-database.sh shop --use");
-    assert_eq!(server.says("psql -qAtXd shop -c 'SELECT 1'"), "1");
+    server.query("CREATE DATABASE shop");
+    server.query("CREATE DATABASE shop_restored");
+    server
+        .output_of("(psql -Xd shop_restored -c 'SELECT pg_sleep(60)' >/dev/null 2>&1 &); sleep 1");
+    server.output_of("sh one-database.sh shop --use");
+    assert_eq!(server.output_of("psql -qAtXd shop -c 'SELECT 1'"), "1");
 }
 
 #[test]
@@ -204,18 +207,18 @@ fn a_setting_that_hides_the_described_one_is_named_with_its_cure() {
     let server = Server::start();
     let member = "data=volume/data rest=''\nsql() { psql -qAtXd postgres \"$@\"; }\n";
     fs::write(server.path().join("member.sh"), member).expect("a file");
-    assert_eq!(server.says("touch kept && sh ./own.sh pg-1"), "");
-    server.ask("ALTER SYSTEM SET work_mem = '64MB'");
-    let said = server.says("sh ./own.sh pg-1");
-    let (what, cure) = said.split_once('\t').expect(&said);
+    assert_eq!(server.output_of("touch kept && sh ./own.sh pg-1"), "");
+    server.query("ALTER SYSTEM SET work_mem = '64MB'");
+    let output = server.output_of("sh ./own.sh pg-1");
+    let (what, cure) = output.split_once('\t').expect(&output);
     assert!(what.starts_with("pg-1 has work_mem = 64MB by "), "{what}");
-    server.says(cure);
-    assert_eq!(server.says("sh ./own.sh pg-1"), "");
+    server.output_of(cure);
+    assert_eq!(server.output_of("sh ./own.sh pg-1"), "");
     // The server has read it, and takes it when it starts.
-    server.says("echo 'max_connections = 55' >>volume/data/postgresql.conf");
-    server.ask("SELECT pg_reload_conf()");
+    server.output_of("echo 'max_connections = 55' >>volume/data/postgresql.conf");
+    server.query("SELECT pg_reload_conf()");
     let waits = "pg-1 has max_connections = 100 until it restarts, whatever is described";
-    assert_eq!(server.says("sleep 1; sh ./own.sh pg-1"), waits);
+    assert_eq!(server.output_of("sleep 1; sh ./own.sh pg-1"), waits);
 }
 
 #[test]
@@ -233,7 +236,7 @@ fn a_slow_statement_is_logged_without_its_bound_values() {
         let script = String::from_iter(logging.map(|line| format!("SET {line};\n")));
         let script = script + "SELECT pg_sleep(1.1), :token::text;\nSELECT 1;\n";
         fs::write(server.path().join("slow.sql"), script).expect("a file");
-        let log = server.says(
+        let log = server.output_of(
             ": >log; pgbench -n -t 1 -M extended -D token=hunter2 -f slow.sql postgres >/dev/null && cat log",
         );
         assert!(
@@ -265,7 +268,7 @@ fn a_user_that_replicates_can_make_backups_while_it_is_described() {
         read(&compiled, &path.replace("contents.json", "cluster.sql")),
     );
     let differences = |wanted: &str| {
-        server.ask(&format!(
+        server.query(&format!(
             "\\set described `cat described`\n\\set differences `cat cluster.sql`\n{wanted}"
         ))
     };
@@ -273,7 +276,7 @@ fn a_user_that_replicates_can_make_backups_while_it_is_described() {
     differences("SELECT statement FROM (:differences) AS it WHERE kept ORDER BY turn \\gexec");
     let left = "SELECT said FROM (:differences) AS it";
     assert_eq!(differences(left), "");
-    assert!(server.says(BACKUP).starts_with("1\n1\n1\n1\n/"));
+    assert!(server.output_of(BACKUP).starts_with("1\n1\n1\n1\n/"));
 
     let mut without: serde_json::Value = serde_json::from_str(&described).expect("JSON");
     let roles = without["roles"].as_array_mut().expect("roles");
@@ -282,7 +285,7 @@ fn a_user_that_replicates_can_make_backups_while_it_is_described() {
     differences("SELECT statement FROM (:differences) AS it WHERE kept ORDER BY turn \\gexec");
     assert!(!server.shell(BACKUP).status.success());
     assert_eq!(differences(left), "role barman is not described");
-    server.ask(&differences(
+    server.query(&differences(
         "SELECT statement FROM (:differences) AS it WHERE NOT kept",
     ));
     assert_eq!(differences(left), "");
@@ -304,7 +307,7 @@ fn a_slot_that_is_created_after_its_publications_has_their_rows() {
         );
         fs::write(server.path().join(name), text).expect("a file");
     }
-    server.says(
+    server.output_of(
         "pg_ctl --pgdata=volume/data --log=log --wait restart --options='-c wal_level=logical'",
     );
     let create = |file| {
@@ -313,7 +316,7 @@ fn a_slot_that_is_created_after_its_publications_has_their_rows() {
         )
     };
     let (in_cluster, in_database) = (create("cluster.sql"), create("database.sql"));
-    let inserts = server.ask(&format!(
+    let inserts = server.query(&format!(
         "{in_cluster}\\connect orders\n{in_database}{in_database}
         SELECT FROM pg_create_logical_replication_slot('debezium', 'pgoutput');
         SET ROLE app; CREATE TABLE a (id int); CREATE TABLE b (id int); ALTER PUBLICATION chosen ADD TABLE a;
@@ -338,7 +341,7 @@ fn tables_move_to_an_owner_whose_member_the_former_one_is() {
             let path = format!("test/hosts/node-1/config/pg-1/postgresql/{name}");
             fs::write(server.path().join(name), read(&compiled, &path)).expect("a file");
         }
-        server.ask(
+        server.query(
             r"\set ON_ERROR_STOP 1
             \set described `cat contents.json`
             \set cluster `cat cluster.sql`
@@ -390,19 +393,19 @@ esac
 #[ignore = "needs PostgreSQL; .ci/run has it"]
 fn a_primary_without_room_lets_the_synchronous_standby_lead_unless_that_is_full_too() {
     let server = Server::start();
-    server.ask("CREATE ROLE rewind LOGIN");
-    server.says(&format!("cat >curl <<'END'\n{PATRONI}END\nchmod +x curl"));
+    server.query("CREATE ROLE rewind LOGIN");
+    server.output_of(&format!("cat >curl <<'END'\n{PATRONI}END\nchmod +x curl"));
     let room = include_str!("../../lurus-spec/src/product/postgres/common/files/room.sh");
-    server.says(&format!("cat >room.sh <<'END'\n{room}END"));
+    server.output_of(&format!("cat >room.sh <<'END'\n{room}END"));
     let hand_over = "rest=http://pg-1:8008 PATRONI_RESTAPI_PASSWORD=secret; sql() { psql -XqAt postgres \"$@\"; }; . ./room.sh; hand_over";
-    server.says(hand_over);
-    let asked = r#"{"leader": "pg-1", "candidate": "pg-3"}"#;
-    assert_eq!(server.says("cat said"), asked);
-    server.ask("ALTER SYSTEM SET default_transaction_read_only = on");
-    server.ask("SELECT pg_reload_conf()");
-    server.says("sleep 0.5");
-    server.says(hand_over);
-    assert_eq!(server.says("cat said"), asked);
+    server.output_of(hand_over);
+    let request_body = r#"{"leader": "pg-1", "candidate": "pg-3"}"#;
+    assert_eq!(server.output_of("cat said"), request_body);
+    server.query("ALTER SYSTEM SET default_transaction_read_only = on");
+    server.query("SELECT pg_reload_conf()");
+    server.output_of("sleep 0.5");
+    server.output_of(hand_over);
+    assert_eq!(server.output_of("cat said"), request_body);
 }
 
 #[test]
@@ -412,7 +415,7 @@ fn no_advice_deletes_data_or_undoes_a_safeguard() {
     for name in ["cluster.sql", "database.sql", "settings.sql"] {
         fs::write(server.path().join(name), patroni_file(&SAMPLE[0], name)).expect("a file");
     }
-    server.ask(
+    server.query(
         "CREATE DATABASE tenant; CREATE EXTENSION citext; CREATE EXTENSION hstore;
          CREATE TABLE jobs (); ALTER EXTENSION hstore ADD TABLE jobs;
          ALTER SYSTEM SET default_transaction_read_only = on;",
@@ -420,7 +423,7 @@ fn no_advice_deletes_data_or_undoes_a_safeguard() {
     let ask = |file: &str, query: &str| {
         let variables = r#"\set store '{"pause": true, "upgrades": "pg-1"}'
             \set described '{"databases": [{"name": "postgres"}], "roles": [], "settings": {}}'"#;
-        server.ask(&format!("{variables}\n\\set found `cat {file}`\n{query}"))
+        server.query(&format!("{variables}\n\\set found `cat {file}`\n{query}"))
     };
     let cures = "SELECT coalesce(statement, 'none') FROM (:found) AS it \
                  WHERE said ~ 'not described' ORDER BY said";
@@ -434,7 +437,7 @@ fn no_advice_deletes_data_or_undoes_a_safeguard() {
 
     let member = "data=volume/data rest=\nsql() { psql -qAtXd postgres \"$@\"; }\n";
     fs::write(server.path().join("member.sh"), member).expect("a file");
-    let fenced = server.says("touch kept && sh ./own.sh pg-1");
+    let fenced = server.output_of("touch kept && sh ./own.sh pg-1");
     assert!(
         fenced.contains("read_only") && !fenced.contains('\t'),
         "{fenced}"
@@ -447,11 +450,11 @@ fn indexes_are_rebuilt_after_text_sorts_differently() {
     let server = Server::start();
     let name = "collations.sh";
     fs::write(server.path().join(name), patroni_file(&SAMPLE[0], name)).expect("a file");
-    server.ask(
+    server.query(
         "CREATE DATABASE plain TEMPLATE template0 LOCALE 'C';
          CREATE DATABASE shop TEMPLATE template0 ENCODING 'UTF8' LOCALE 'C';",
     );
-    let ask = |statement: &str| server.ask(&format!("\\connect shop\n{statement}"));
+    let ask = |statement: &str| server.query(&format!("\\connect shop\n{statement}"));
     // Swapping two collations in the catalog does to an index what another ICU does.
     ask("CREATE COLLATION former (provider = icu, locale = 'en-u-kn');
          CREATE COLLATION later (provider = icu, locale = 'en', version = '1');
@@ -463,10 +466,10 @@ fn indexes_are_rebuilt_after_text_sorts_differently() {
                  SELECT sum((SELECT count(*) FROM words WHERE word = n::text)) FROM generate_series(1, 2000) AS n";
     let version = "SELECT collversion FROM pg_collation WHERE collname = 'later'";
     assert!(ask(found).parse::<u32>().expect("a number") < 2000);
-    let listed = server.says("sh ./collations.sh list");
+    let listed = server.output_of("sh ./collations.sh list");
     assert!(
         server
-            .says("sh ./collations.sh outdated")
+            .output_of("sh ./collations.sh outdated")
             .contains("shop: ")
     );
     assert!(
@@ -479,8 +482,12 @@ fn indexes_are_rebuilt_after_text_sorts_differently() {
     assert_eq!(ask(version), "1");
     ask("SET enable_indexscan = off; SET enable_bitmapscan = off;
          DELETE FROM words WHERE ctid NOT IN (SELECT min(ctid) FROM words GROUP BY word)");
-    server.says("sh ./collations.sh reindex");
+    server.output_of("sh ./collations.sh reindex");
     assert_eq!(ask(found), "2000");
     assert_ne!(ask(version), "1");
-    assert!(!server.says("sh ./collations.sh repair").contains("shop"));
+    assert!(
+        !server
+            .output_of("sh ./collations.sh repair")
+            .contains("shop")
+    );
 }

@@ -35,9 +35,9 @@ fn passes(scripts: &str, describe: impl FnOnce(&mut Cluster, HaProxy) -> HaProxy
     let mut shell = Command::new("bash");
     shell.args(["-c", scenario, "scenario.sh", &name, scripts]);
     let output = shell.current_dir(&folder).output().unwrap();
-    let said = [output.stdout, output.stderr].concat();
-    let said = String::from_utf8_lossy(&said);
-    assert!(output.status.success(), "{said}");
+    let printed = [output.stdout, output.stderr].concat();
+    let printed = String::from_utf8_lossy(&printed);
+    assert!(output.status.success(), "{printed}");
 }
 
 #[test]

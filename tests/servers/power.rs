@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use lurus_spec::Compiled;
-use lurus_spec::plan::Act;
+use lurus_spec::plan::MemberAction;
 use lurus_spec::prelude::*;
 use lurus_spec::settings::{Record, Subject};
 use serde_json::{Value, json};
@@ -50,12 +50,12 @@ fn redis_repairs_the_end_of_its_file_and_the_runbook_the_middle() {
     let compiled = compiled(&cluster);
     let procedures = compiled.plans["hosts"].operations.values().flatten();
     let steps = procedures.flat_map(|procedure| &procedure.steps);
-    let mut acts = steps.flat_map(|step| &step.acts);
+    let mut acts = steps.flat_map(|step| &step.actions);
     let repair = acts.find_map(|(_, act)| {
-        let Act::Instead(words) = act else {
+        let MemberAction::Instead(args) = act else {
             return None;
         };
-        Some(words.last()?.resolve(|_| String::new()))
+        Some(args.last()?.resolve(|_| String::new()))
     });
     let arguments = [files(&compiled), json!(repair)];
     run_in(SCENARIOS, "damaged_file", &arguments);

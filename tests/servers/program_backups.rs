@@ -74,11 +74,9 @@ impl Repository {
         fs::write(file, site.to_string()).unwrap();
     }
 
-    fn command(&self, pass: &str, words: &[&str]) -> Command {
+    fn command(&self, pass: &str, args: &[&str]) -> Command {
         let mut command = shell(&self.0, "backups.sh");
-        command
-            .args(words)
-            .env("PGBACKREST_REPO1_CIPHER_PASS", pass);
+        command.args(args).env("PGBACKREST_REPO1_CIPHER_PASS", pass);
         self.with_bucket(&mut command);
         command
     }
@@ -110,21 +108,21 @@ impl Repository {
     }
 
     /// What the program says with this pass.
-    fn says(&self, pass: &str, words: &[&str]) -> String {
-        let output = self.command(pass, words).output().unwrap();
+    fn output_of(&self, pass: &str, args: &[&str]) -> String {
+        let output = self.command(pass, args).output().unwrap();
         String::from_utf8(output.stdout).unwrap()
     }
 
     #[track_caller]
-    fn check(&self, pass: &str, words: &[&str], expected: &str) {
-        let said = self.says(pass, words);
-        assert!(said.contains(expected), "{words:?}: {said}");
+    fn check(&self, pass: &str, args: &[&str], expected: &str) {
+        let output = self.output_of(pass, args);
+        assert!(output.contains(expected), "{args:?}: {output}");
     }
 
     /// The time of each copy, and what follows it.
     fn moments(&self, pass: &str) -> Vec<(String, String)> {
-        let said = self.says(pass, &["moments", "shelf"]);
-        let lines = said.lines().map(|line| {
+        let output = self.output_of(pass, &["moments", "shelf"]);
+        let lines = output.lines().map(|line| {
             let (time, rest) = line.strip_prefix("shelf  ").expect(line).split_at(22);
             (time.to_owned(), rest.trim().to_owned())
         });
@@ -156,7 +154,7 @@ fn the_newest_copy_is_what_the_store_has() {
         panic!("{copies:?}");
     };
     assert_eq!(what, "2 books, and some on loan");
-    let list = repository.says("one", &["list", "shelf", "json"]);
+    let list = repository.output_of("one", &["list", "shelf", "json"]);
     let list: Value = serde_json::from_str(&list).expect(&list);
     assert_eq!(
         list["backups"][1]["time"],
@@ -193,7 +191,7 @@ fn the_newest_copy_is_what_the_store_has() {
 #[ignore = "needs restic and pgbackrest; .ci/run has them"]
 fn another_pass_opens_the_same_copies() {
     let repository = Repository::new();
-    repository.says("one", &["copy", "shelf"]);
+    repository.output_of("one", &["copy", "shelf"]);
     let copies = repository.moments("one");
     // An interrupted change begins again.
     for _ in 0..2 {
@@ -210,7 +208,7 @@ fn damage_is_found_and_not_in_the_next_copy() {
     let repository = Repository::new();
     let copy = || {
         std::thread::sleep(std::time::Duration::from_secs(1));
-        repository.says("one", &["copy", "shelf"])
+        repository.output_of("one", &["copy", "shelf"])
     };
     copy();
     let oldest = repository.parts();
@@ -222,8 +220,8 @@ fn damage_is_found_and_not_in_the_next_copy() {
         panic!("two copies");
     };
     repository.check("one", &["try", "shelf"], "Some backups are damaged.");
-    let said = copy();
-    assert!(said.contains("was damaged, and is deleted"), "{said}");
+    let output = copy();
+    assert!(output.contains("was damaged, and is deleted"), "{output}");
     repository.check("one", &["try", "shelf"], "passed its restore test");
     let copies = repository.moments("one");
     assert_eq!((copies.len(), &copies[0]), (2, second));
@@ -243,10 +241,10 @@ fn damage_is_found_and_not_in_the_next_copy() {
         fs::write(part, content).unwrap();
     }
     repository.check("one", &["try", "shelf"], "restic restore exited with 1");
-    let said = copy();
+    let output = copy();
     assert!(
-        said.contains("a pack file of the backups is damaged"),
-        "{said}"
+        output.contains("a pack file of the backups is damaged"),
+        "{output}"
     );
     repository.check("one", &["try", "shelf"], "passed its restore test");
     assert_eq!(repository.moments("one").len(), 1);
@@ -272,9 +270,9 @@ for doubtful in [False, True]:
     fs::write(repository.0.path().join("try.py"), COPY).unwrap();
     fs::write(repository.0.path().join("try.sh"), "python3 try.py\n").unwrap();
     let output = shell(&repository.0, "try.sh").output().unwrap();
-    let said = String::from_utf8(output.stdout).unwrap();
+    let stdout = String::from_utf8(output.stdout).unwrap();
     assert_eq!(
-        said,
+        stdout,
         "incr\nexpire\npg: 1F is complete\nfull\nexpire\npg: 1F is complete\n"
     );
 }
@@ -283,7 +281,7 @@ for doubtful in [False, True]:
 struct Store {
     process: Child,
     /// Where it is, as a description says it.
-    place: Value,
+    location: Value,
 }
 
 impl Store {
@@ -316,7 +314,7 @@ impl Store {
         let endpoint = format!("https://{host}:{}", port.trim());
         Self {
             process,
-            place: json!({"endpoint": endpoint, "bucket": bucket, "region": "eu-1"}),
+            location: json!({"endpoint": endpoint, "bucket": bucket, "region": "eu-1"}),
         }
     }
 }
@@ -333,7 +331,7 @@ impl Drop for Store {
 fn a_bucket_says_why_it_cannot_be_used() {
     let repository = Repository::new();
     let store = Store::start(&repository);
-    repository.describe(1_000_000_000, store.place.clone());
+    repository.describe(1_000_000_000, store.location.clone());
     repository.check("one", &["take-over"], "belong to target hosts");
     repository.check("one", &["copy", "shelf"], "shelf is backed up");
     repository.check("one", &["try", "shelf"], "passed its restore test");
@@ -343,13 +341,13 @@ fn a_bucket_says_why_it_cannot_be_used() {
         String::from_utf8(output.unwrap().stdout).unwrap()
     };
     assert_eq!(check("key"), "backups can be kept\n");
-    let said = check("other");
-    assert!(said.contains("InvalidAccessKeyId"), "{said}");
-    let mut place = store.place.clone();
+    let printed = check("other");
+    assert!(printed.contains("InvalidAccessKeyId"), "{printed}");
+    let mut place = store.location.clone();
     place["bucket"] = json!("missing");
     repository.describe(1_000_000_000, place);
-    let said = check("key");
-    assert!(said.contains("NoSuchBucket"), "{said}");
+    let printed = check("key");
+    assert!(printed.contains("NoSuchBucket"), "{printed}");
 }
 
 #[test]
@@ -357,7 +355,7 @@ fn a_bucket_says_why_it_cannot_be_used() {
 fn every_program_addresses_a_virtual_hosted_bucket() {
     let repository = Repository::new();
     let store = Store::virtual_hosted(&repository);
-    repository.describe(1_000_000_000, store.place.clone());
+    repository.describe(1_000_000_000, store.location.clone());
     repository.set("s3_uri_style", json!("host"));
     // curl writes the owner, pgBackRest reads it, and restic has the backup.
     repository.check("one", &["take-over"], "belong to target hosts");
@@ -419,8 +417,8 @@ fn another_pass_opens_the_archive_of_postgresql_too() {
         let store = Store::start(&repository);
         let place = match in_bucket {
             true => {
-                let endpoint = store.place["endpoint"].as_str().unwrap();
-                repository.describe(1_000_000_000, store.place.clone());
+                let endpoint = store.location["endpoint"].as_str().unwrap();
+                repository.describe(1_000_000_000, store.location.clone());
                 repository.check("one", &["take-over"], "belong to target hosts");
                 format!(
                     "repo1-type=s3\nrepo1-path=/test/pgbackrest\nrepo1-s3-endpoint={}\nrepo1-s3-bucket=copies\nrepo1-s3-region=eu-1\nrepo1-s3-uri-style=path",
@@ -442,8 +440,8 @@ fn another_pass_opens_the_archive_of_postgresql_too() {
             info.arg("info")
                 .env("PGBACKREST_CONFIG", folder.join("pgbackrest.conf"));
             info.env("PGBACKREST_REPO1_CIPHER_PASS", pass);
-            let said = String::from_utf8_lossy(&info.output().unwrap().stdout).into_owned();
-            said.lines().nth(1).unwrap_or_default().trim().to_owned()
+            let output = String::from_utf8_lossy(&info.output().unwrap().stdout).into_owned();
+            output.lines().nth(1).unwrap_or_default().trim().to_owned()
         };
         let (opens, fails) = ("status: error (no valid backups)", "status: error (other)");
         assert_eq!((&*status("one"), &*status("two")), (opens, fails));
@@ -460,10 +458,10 @@ fn another_pass_opens_the_archive_of_postgresql_too() {
 fn copies_of_the_former_release_come_back_and_expire() {
     let repository = Repository::new();
     let volume = repository.0.path().join("volume");
-    let former = Path::new(env!("CARGO_MANIFEST_DIR")).join("servers/program_backups/former/.");
+    let previous = Path::new(env!("CARGO_MANIFEST_DIR")).join("servers/program_backups/former/.");
     let copied = Command::new("cp")
         .arg("-r")
-        .args([&former, &volume])
+        .args([&previous, &volume])
         .status();
     assert!(copied.unwrap().success());
     let copies = repository.moments("one");
@@ -483,10 +481,10 @@ fn copies_of_the_former_release_come_back_and_expire() {
     let folders = fs::read_dir(volume.join("copies/shelf")).unwrap();
     let folder = folders.last().unwrap().unwrap().path();
     let part = folder.join("copy.tar.gz.enc.0000");
-    let whole = fs::read(&part).unwrap();
-    fs::write(&part, &whole[..100]).unwrap();
+    let full_contents = fs::read(&part).unwrap();
+    fs::write(&part, &full_contents[..100]).unwrap();
     repository.check("one", &restore, "is damaged");
-    fs::write(&part, whole).unwrap();
+    fs::write(&part, full_contents).unwrap();
     repository.describe(0, Value::Null);
     for _ in 0..2 {
         repository.check("one", &["copy", "shelf"], "shelf is backed up");

@@ -3,7 +3,7 @@
 use std::fs;
 use std::process::Command;
 
-use lurus_spec::component::monitoring::WrittenRules;
+use lurus_spec::component::monitoring::CustomRules;
 use lurus_spec::literal::Image;
 use lurus_spec::model::RuleFile;
 use lurus_spec::promql;
@@ -233,12 +233,12 @@ fn files() -> Vec<(String, String)> {
 
 /// Whether Lurus takes a rule file for this release.
 fn is_taken(text: &str, release: &Version) -> bool {
-    let rules = WrittenRules::read(&RuleFile::new("spec/rules/a.yml", text.to_owned()));
+    let rules = CustomRules::read(&RuleFile::new("spec/rules/a.yml", text.to_owned()));
     let is_valid = |expression: &str| {
         let query = promql::read(expression);
         query.is_ok_and(|query| query.features.iter().all(|feature| release.has(feature)))
     };
-    rules.mistakes.is_empty()
+    rules.errors.is_empty()
         && rules
             .rules()
             .all(|(_, rule)| is_valid(&rule.expression.text))
@@ -273,8 +273,8 @@ fn rules_are_judged_as_the_server_does() {
         .output()
         .unwrap();
     assert!(output.status.success(), "{output:?}");
-    let said = String::from_utf8(output.stdout).unwrap();
-    let (release, judged) = said.split_once('\n').unwrap();
+    let stdout = String::from_utf8(output.stdout).unwrap();
+    let (release, judged) = stdout.split_once('\n').unwrap();
     let release = release.split(' ').find_map(Version::parse).expect(release);
     assert_eq!(judged.lines().count(), files.len());
     let differ = files

@@ -38,8 +38,8 @@ fn without_the_password_there_are_only_statistics_and_discovery() {
         let (servers, own) = plan
             .member(&format!("cache-{number}").parse().expect("a name"))
             .expect("a member");
-        let words = servers.switchover.as_ref().expect("it has replicas");
-        let line = Hosts.asks(plan, own, words).expect("hosts can ask");
+        let args = servers.switchover.as_ref().expect("it has replicas");
+        let line = Hosts.query_command(plan, own, args).expect("hosts can ask");
         let local = r#"ssh() { sh -c "sudo() { shift 3; \"\$@\"; }; $2"; }"#;
         fs::write(member.join("switchover.sh"), format!("{local}\n{line}\n")).expect("a file");
     }
@@ -50,6 +50,6 @@ fn without_the_password_there_are_only_statistics_and_discovery() {
         .current_dir(folder.path())
         .output()
         .expect("unshare is installed");
-    let said = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success(), "{said}");
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "{stderr}");
 }

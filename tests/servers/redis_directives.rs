@@ -8,7 +8,7 @@ use lurus_spec::prelude::*;
 use crate::compiled::{compiled, read};
 use crate::rules::site::{NODE_1, NODES, empty};
 
-fn tried(cluster: &Cluster) -> Output {
+fn validate(cluster: &Cluster) -> Output {
     let (compiled, folder) = (compiled(cluster), tempfile::TempDir::new().unwrap());
     let file = folder.path().join("redis.conf");
     fs::write(
@@ -56,7 +56,7 @@ fn a_directive_is_tried_without_ports_certificates_or_data() {
         );
         single.add(Redis::new("cache").on([NODE_1]).directive(directive));
         sharded.add(RedisCluster::new("cache").on(NODES).directive(directive));
-        for output in [tried(&single), tried(&sharded)] {
+        for output in [validate(&single), validate(&sharded)] {
             let is_named = String::from_utf8_lossy(&output.stderr).contains(directive);
             assert_eq!(
                 (output.status.success(), is_named),

@@ -33,6 +33,6 @@ fn following_the_advice_for_an_empty_master_loses_no_key() {
         .current_dir(folder.path())
         .output()
         .expect("unshare is installed");
-    let said = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success(), "{said}");
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "{stderr}");
 }

@@ -56,7 +56,7 @@ fn hosts_log_in_to_pull_and_remove_only_their_old_images() {
     let print = "kubectl() { if [ \"$1\" = apply ]; then grep .; else command kubectl --kubeconfig /dev/null \"$@\"; fi; }";
     write(
         "secret.sh",
-        &format!("{print}\n{}", secret.expect("a pull secret").give),
+        &format!("{print}\n{}", secret.expect("a pull secret").apply_command),
     );
     let output = Command::new("bash")
         .arg("scenario.sh")
@@ -64,6 +64,6 @@ fn hosts_log_in_to_pull_and_remove_only_their_old_images() {
         .current_dir(folder.path())
         .output()
         .expect("bash is installed");
-    let said = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success(), "{said}");
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "{stderr}");
 }

@@ -79,11 +79,11 @@ fn no_request_fails_although_the_application_dies_at_sigterm_and_starts_slowly()
     let service = |name: &str, delay: u64| {
         let instances = group(plan, name).members.iter().map(|member| {
             let port = member.port("http").expect("a port").get();
-            let wait = draining.forwarded.get(&member.name).map(|(proxy, words)| {
-                let (_address, script) = words.split_last().expect("a command");
-                let mut words = Vec::from_iter(script.iter().map(|word| word.tokens().to_string()));
-                words.push(format!("{}:{port}", member.address));
-                json!({"proxy": proxy, "command": words})
+            let wait = draining.forwarded.get(&member.name).map(|(proxy, args)| {
+                let (_address, script) = args.split_last().expect("a command");
+                let mut args = Vec::from_iter(script.iter().map(|word| word.tokens().to_string()));
+                args.push(format!("{}:{port}", member.address));
+                json!({"proxy": proxy, "command": args})
             });
             json!({
                 "name": member.name,
@@ -107,8 +107,8 @@ fn no_request_fails_although_the_application_dies_at_sigterm_and_starts_slowly()
         "proxies": proxies,
         "services": [service("direct", 0), service("proxied", draining.proxy_delay.as_secs())],
         "beside": service("beside", 0)["instances"],
-        "take_out": draining.take_out,
-        "put_back": draining.put_back,
+        "take_out": draining.drain,
+        "put_back": draining.undrain,
         "list": draining.list,
         "reload": ["sh", "-c", reload],
         "compare": plan.comparisons[&nginx.component][0].command,

@@ -9,9 +9,9 @@ fn passes(scenario: &str) {
 
 fn succeeds(command: &mut Command) {
     let output = command.output().expect("the program is installed");
-    let said = [output.stdout, output.stderr].concat();
-    let said = String::from_utf8_lossy(&said);
-    assert!(output.status.success(), "{said}");
+    let printed = [output.stdout, output.stderr].concat();
+    let printed = String::from_utf8_lossy(&printed);
+    assert!(output.status.success(), "{printed}");
 }
 
 #[test]

@@ -72,14 +72,14 @@ impl Store {
     }
 
     /// The last line that a command prints, or what it says when it fails.
-    fn run(&self, words: &[&str]) -> Result<String, String> {
-        let output = Command::new(words[0])
-            .args(&words[1..])
+    fn run(&self, args: &[&str]) -> Result<String, String> {
+        let output = Command::new(args[0])
+            .args(&args[1..])
             .current_dir(self.folder.path())
             .envs(self.env.iter().cloned())
             .output()
             .expect("the program is installed");
-        let text = |said: &[u8]| String::from_utf8_lossy(said).trim().to_owned();
+        let text = |printed: &[u8]| String::from_utf8_lossy(printed).trim().to_owned();
         match output.status.success() {
             true => Ok(text(&output.stdout)
                 .lines()
@@ -90,14 +90,14 @@ impl Store {
         }
     }
 
-    fn copies(&self, words: &[&str]) -> Result<String, String> {
-        self.run(&[&["python3", "copies.py"], words].concat())
+    fn copies(&self, args: &[&str]) -> Result<String, String> {
+        self.run(&[&["python3", "copies.py"], args].concat())
     }
 
     #[track_caller]
     fn talk(&self, python: &str) -> String {
-        let said = self.run(&["python3", "talk.py", python]);
-        said.unwrap_or_else(|error| panic!("{python}: {error}"))
+        let output = self.run(&["python3", "talk.py", python]);
+        output.unwrap_or_else(|error| panic!("{python}: {error}"))
     }
 }
 
@@ -112,10 +112,10 @@ impl Drop for Store {
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn a_store_that_is_not_empty_is_a_matter_of_the_book() {
-    let book = include_str!("../../lurus-spec/src/product/backups/restore/text.rs");
+    let runbook = include_str!("../../lurus-spec/src/product/backups/restore/text.rs");
     let chapter = "The data of … is lost or wrong";
     let title = format!("{:?}", chapter.replace('…', "{name}"));
-    assert!(book.contains(&title), "{title}");
+    assert!(runbook.contains(&title), "{title}");
     for program in [REDIS, NATS, CLICKHOUSE] {
         assert!(program.contains(chapter));
         for command in ["FLUSHALL", "PURGE", "TRUNCATE", "`DROP"] {
@@ -139,8 +139,8 @@ fn keys_come_back_and_newer_ones_stay() {
     ];
     let store = Store::start("redis-server", REDIS, start, &env);
     let ask = |words: &str| {
-        let said = store.run(&["sh", "-c", &format!("redis-cli -p $AT {words}")]);
-        said.expect("an answer")
+        let output = store.run(&["sh", "-c", &format!("redis-cli -p $AT {words}")]);
+        output.expect("an answer")
     };
     ask("mset user:1 old user:2 old session:1 old");
     ask("set session:2 old ex 3000");

@@ -92,9 +92,9 @@ impl Project {
 
     #[track_caller]
     fn refuses(&self, script: &str, why: &str) -> String {
-        let said = self.attempt(script).expect_err(script);
-        assert!(said.contains(why), "{script}: {said}");
-        said
+        let output = self.attempt(script).expect_err(script);
+        assert!(output.contains(why), "{script}: {output}");
+        output
     }
 }
 
@@ -279,12 +279,12 @@ fn a_migration_bypasses_the_entrypoint_of_its_image() {
         .migrate_entrypoint(["printf", "<%s>"])
         .migrate(["$ALL tables"])]);
     // Only the line that starts the container: the rest of the script needs a host with systemd.
-    let said = project.run(
+    let output = project.run(
         r#"compose() { docker compose "$@"; }; name=migration-$$ limit=60
          eval "$(grep -A 1 'compose run' migrate-web.sh)"
          docker wait $name; docker logs $name; docker rm $name"#,
     );
-    assert!(said.starts_with("0\n<$ALL tables>"), "{said}");
+    assert!(output.starts_with("0\n<$ALL tables>"), "{output}");
 }
 
 #[test]
@@ -311,8 +311,8 @@ fn volumes_and_their_owners_are_compared_with_the_image() {
     );
 
     project.describe([web().user(1001)]);
-    let said = project.refuses(CHECK, "write `.user(1000)`");
-    let chown = said.lines().rev().nth(1).expect("a command");
+    let output = project.refuses(CHECK, "write `.user(1000)`");
+    let chown = output.lines().rev().nth(1).expect("a command");
     project.run(&chown.replace("busybox", BUSYBOX));
     project.run(&format!("{CHECK}; up; inside touch /app/uploads/photo"));
 }

@@ -100,11 +100,11 @@ fn each_judge_refuses_what_its_program_would_refuse() {
     for (artifact, judge, _) in &BROKEN {
         match result(&out, artifact, judge) {
             "failed" => {
-                let said = format!("failed: {artifact}, checked by {judge}\n  ");
-                assert!(out.contains(&said), "{judge} does not say why:\n{out}");
+                let message = format!("failed: {artifact}, checked by {judge}\n  ");
+                assert!(out.contains(&message), "{judge} does not say why:\n{out}");
                 refused += 1;
             }
-            "skipped" => say_skipped(judge),
+            "skipped" => print_skipped(judge),
             result => panic!("{artifact}, broken, is {result} for {judge}:\n{out}"),
         }
     }
@@ -119,9 +119,9 @@ fn each_judge_refuses_what_its_program_would_refuse() {
 }
 
 /// Prints to the terminal, which the test runner does not capture, so that users see which tests were skipped.
-fn say_skipped(judge: &str) {
-    let said = format!("  left out: {judge} (`cargo xtask verify` says how to get it)\n");
-    std::io::stderr().write_all(said.as_bytes()).unwrap();
+fn print_skipped(judge: &str) {
+    let message = format!("  left out: {judge} (`cargo xtask verify` says how to get it)\n");
+    std::io::stderr().write_all(message.as_bytes()).unwrap();
 }
 
 #[test]
@@ -149,22 +149,22 @@ fn a_judge_that_cannot_run_here_is_skipped_and_says_why() {
     let dir = copy();
     let file = "minimal/local/docker-compose.nats-cluster.yml";
     // No other judge is available.
-    let judged = |code: u8, arguments: &[&str]| {
+    let validated = |code: u8, arguments: &[&str]| {
         let script = format!("#!/bin/sh\necho >&2\necho 'no interpreter' >&2\nexit {code}\n");
         let bin = folder(&[("check-jsonschema", script.as_str())]);
         verify(&dir, Some(&bin), arguments)
     };
     for code in [126, 127] {
-        let (lenient, out, _) = judged(code, &[]);
+        let (lenient, out, _) = validated(code, &[]);
         assert_eq!(result(&out, file, "check-jsonschema"), "skipped", "{out}");
-        let said =
+        let expected =
             ", which cannot run here (no interpreter); to get it: pip install check-jsonschema\n";
-        assert!(out.contains(said), "{out}");
+        assert!(out.contains(expected), "{out}");
         assert_eq!(lenient, Some(0), "{out}");
-        assert_eq!(judged(code, &["--strict"]).0, Some(1));
+        assert_eq!(validated(code, &["--strict"]).0, Some(1));
     }
     // Any other exit code is its verdict on the file.
-    let (refused, out, _) = judged(1, &[]);
+    let (refused, out, _) = validated(1, &[]);
     assert_eq!(result(&out, file, "check-jsonschema"), "failed", "{out}");
     assert_eq!(refused, Some(1));
 }
@@ -220,7 +220,8 @@ fn verify(
         command.env("PATH", folder.path());
     }
     let output = command.args(arguments).output().unwrap();
-    let [out, error] = [output.stdout, output.stderr].map(|said| String::from_utf8(said).unwrap());
+    let [out, error] =
+        [output.stdout, output.stderr].map(|printed| String::from_utf8(printed).unwrap());
     (output.status.code(), out, error)
 }
 

@@ -1,6 +1,6 @@
 //! The Rust examples of the manual, and the calls that `cargo xtask options` prints, compile at the end of the template's `system`.
 //!
-//! A block sees the template's variables, those of earlier blocks on its page, and [`READERS_OWN`]. A block that begins with `.`
+//! A block sees the template's variables, those of earlier blocks on its page, and [`READER_COMPONENTS`]. A block that begins with `.`
 //! continues a `Service`.
 
 use std::collections::BTreeSet;
@@ -12,7 +12,7 @@ use lurus_spec::product::BUILT_IN;
 use crate::{RUSTC, TEMPLATE};
 
 /// Components that pages leave to the reader, or that the template has only in production.
-const READERS_OWN: &str = r#"
+const READER_COMPONENTS: &str = r#"
     let [chat, legacy, orders] = ["chat", "legacy", "orders"].map(|name| cluster.add(Service::new(name, images::WEB)));
     let backups = cluster.add(Backups::new("backups"));
     let grafana = cluster.add(Grafana::new("grafana"));
@@ -40,14 +40,17 @@ fn the_examples_of_the_manual_compile_in_the_template() {
         code.matches(FRESH).count() > 15,
         "too few examples:\n{code}"
     );
-    compiles(&format!("{}{READERS_OWN}{code}", pinned_images(&code)));
+    compiles(&format!(
+        "{}{READER_COMPONENTS}{code}",
+        pinned_images(&code)
+    ));
 }
 
 #[test]
 fn the_call_of_every_option_compiles_in_the_template() {
     // HAProxy's option needs a NATS, which the template lacks.
     let mut code = r#"let events = cluster.add(Nats::new("events"));"#.to_owned();
-    code += READERS_OWN;
+    code += READER_COMPONENTS;
     for manual in BUILT_IN.iter().map(|built_in| built_in.manual) {
         code += &format!("let it = {};\n", manual.typed_new());
         for option in manual.all_options().filter(|option| !option.is_required()) {

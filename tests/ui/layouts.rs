@@ -30,7 +30,7 @@ fn main() {
 "#;
 
 #[track_caller]
-fn is_fine(description: &str, site: Layout) {
+fn assert_valid(description: &str, site: Layout) {
     assert_eq!(findings(description, site), "");
 }
 
@@ -62,7 +62,7 @@ fn one_server_needs_only_its_service_edited_and_grows_to_three() {
         postgres_only: false,
     };
     let description = layout.description();
-    is_fine(description, layout);
+    assert_valid(description, layout);
 
     let page = include_str!("../../docs/production.md");
     let (_, block) = page.split_once("```rust\n").unwrap();
@@ -70,8 +70,8 @@ fn one_server_needs_only_its_service_edited_and_grows_to_three() {
     let (before, rest) = description.split_once("    let web = ").unwrap();
     let after = &rest[rest.find("    let edge = ").unwrap()..];
     let edited = format!("{before}{service}{after}");
-    is_fine(&edited, layout);
-    is_fine(&edited, Layout::default());
+    assert_valid(&edited, layout);
+    assert_valid(&edited, Layout::default());
 }
 
 #[test]
@@ -80,11 +80,11 @@ fn postgres_alone_fits_three_servers_and_one_with_a_bucket() {
         one_server,
         postgres_only: true,
     });
-    is_fine(three.description(), three);
+    assert_valid(three.description(), three);
     let found = findings(one.description(), one);
     assert!(
         found.lines().count() == 1 && found.contains(".offsite("),
         "{found}"
     );
-    is_fine(&one.description().replace("// .offsite(", ".offsite("), one);
+    assert_valid(&one.description().replace("// .offsite(", ".offsite("), one);
 }

@@ -40,7 +40,7 @@ fn a_refusal_underlines_what_was_typed() {
         files.sort();
         for file in files {
             cases += 1;
-            wrong.extend(RUSTC.judge(&file, &site));
+            wrong.extend(RUSTC.compile(&file, &site));
         }
     }
     assert!(cases > 25, "only {cases} cases");
@@ -161,13 +161,13 @@ impl Rustc {
     }
 
     /// Compiles a case; says what is wrong when the end is not as it should be.
-    fn judge(&self, case: &Path, site: &str) -> Option<String> {
+    fn compile(&self, case: &Path, site: &str) -> Option<String> {
         let out = tempfile::tempdir().expect("a folder of its own");
         let source = case.strip_prefix(CASES).expect("a case is in that folder");
         let mut command = self.command(source, out.path(), &["lurus_spec"]);
         command.current_dir(CASES).args(["--extern", site]);
         let output = command.arg("--emit=metadata").output().expect("rustc runs");
-        let said = said(&String::from_utf8_lossy(&output.stderr));
+        let said = normalize(&String::from_utf8_lossy(&output.stderr));
         let expected = case.with_extension("stderr");
         let name = case.file_name().expect("a case has a name");
         let refused = name.to_string_lossy().starts_with("refuses_") || expected.exists();
@@ -184,7 +184,7 @@ impl Rustc {
 }
 
 /// What rustc said, without what differs from one machine and one edit to another.
-fn said(stderr: &str) -> String {
+fn normalize(stderr: &str) -> String {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent();
     let root = root.expect("it is in the workspace");
     let text = stderr.replace(&format!("{}/", root.display()), "");

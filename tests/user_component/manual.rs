@@ -116,12 +116,12 @@ fn all_that_a_component_writes_comes_with_one_import() {
         "Tree",
         "Key",
         // Created by reading a schedule, or a file of rules.
-        "Choice",
+        "CronField",
         "Feature",
         "Located",
-        "WrittenKind",
-        "WrittenRule",
-        "WrittenText",
+        "CustomRuleKind",
+        "CustomRule",
+        "LocatedText",
         // Never created by a component: they belong to the `Edge` of a plan, and a component writes the one of its declaration.
         "Destination",
         "Route",

@@ -81,11 +81,11 @@ fn inline_scripts(plan: &Plan) -> Vec<(String, &str)> {
         let orders = [
             &encrypted.rising,
             &encrypted.falling,
-            &encrypted.plain_clients,
+            &encrypted.plaintext_clients,
         ];
         for (number, order) in (1..).zip(orders.into_iter().flatten()) {
-            let words: Vec<&str> = order.command.iter().map(String::as_str).collect();
-            if let ["sh", "-c" | "-ec", script, ..] = words[..] {
+            let args: Vec<&str> = order.command.iter().map(String::as_str).collect();
+            if let ["sh", "-c" | "-ec", script, ..] = args[..] {
                 scripts.push((format!("{}.{store}.{number}.sh", plan.folder), script));
             }
         }

@@ -35,10 +35,10 @@ use self::moved::moved;
 pub(crate) use self::objects::Objects;
 use self::orphaned_data::lost;
 use self::report::Report;
-use self::resized::{Earlier, earlier};
+use self::resized::{PreviousSettings, earlier};
 use crate::repo::description::Description;
 use crate::repo::sync::{Comparison, FileDiff};
-use crate::system::remote::few;
+use crate::system::remote::map_limited;
 use crate::system::terminal::count;
 
 /// The cost of a change, as the end of a sentence.
@@ -89,7 +89,7 @@ pub(crate) fn compose_files(
     let here: Vec<&TreePath> = here.collect();
     // Reading the files takes as long as compiling a cluster.
     let cores = std::thread::available_parallelism().map_or(1, usize::from);
-    let read = few(cores, &here, |path| ((*path).clone(), read(path)));
+    let read = map_limited(cores, &here, |path| ((*path).clone(), read(path)));
     let mut read: BTreeMap<TreePath, Compose> = read.into_iter().collect();
     for (path, read) in &mut read {
         if let (Ok((_, after)), Some(moved)) = (read, moved.remove(folder(path.as_str()))) {
@@ -100,7 +100,7 @@ pub(crate) fn compose_files(
 }
 
 /// What somebody has to do by hand when the files in a folder change. Files of hosts' systems are left out.
-pub(crate) fn by_hand(
+pub(crate) fn manual_steps(
     description: &Description,
     compose: &BTreeMap<TreePath, Compose>,
     comparison: &Comparison,
@@ -116,12 +116,12 @@ pub(crate) fn by_hand(
         let lines = lines_at(&place, compose, &diffs, &earlier);
         lines.unwrap_or_default()
     });
-    let lines = lines.filter(|line| line.by_hand);
+    let lines = lines.filter(|line| line.is_manual);
     lines.map(|line| line.text).collect()
 }
 
 /// What a program can do about the changed files in a folder, by member.
-pub(crate) fn by_program(
+pub(crate) fn automatic_steps(
     comparison: &Comparison,
     folder: &str,
 ) -> BTreeMap<String, BTreeSet<Steps>> {
@@ -160,7 +160,7 @@ fn lines_at<'c>(
     place: &str,
     compose: &'c BTreeMap<TreePath, Compose>,
     diffs: &[&FileDiff],
-    earlier: &Earlier<'_>,
+    earlier: &PreviousSettings<'_>,
 ) -> Result<Vec<Line>, &'c String> {
     // No program reads the book, and one change may reach most of its pages.
     if place.split('/').nth(1) == Some("book") {

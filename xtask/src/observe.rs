@@ -24,5 +24,5 @@ pub(crate) mod skipped_hosts;
 pub(crate) mod topic;
 
 pub(crate) use self::observer::Observer;
-pub(crate) use self::query::Question;
+pub(crate) use self::query::Query;
 pub(crate) use self::topic::Topic;

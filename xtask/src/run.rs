@@ -18,4 +18,4 @@ pub(crate) use self::anyway::Anyway;
 pub(crate) use self::consent::Consent;
 pub(crate) use self::operation::{Operation, Phase};
 pub(crate) use self::session::Runner;
-pub(crate) use self::stage::Stopped;
+pub(crate) use self::stage::StepFailure;

@@ -37,10 +37,10 @@ pub(crate) use self::gates::{all_healthy, healthy};
 pub(crate) use self::rules::may_deploy;
 pub(crate) use self::state::{Holds, State};
 use self::survival::Requirement;
-pub(crate) use self::user_impact::felt;
+pub(crate) use self::user_impact::user_impact;
 pub(crate) use self::verdict::{CheckedPlan, check};
 pub(crate) use self::waivers::{Exception, Refusal, Risk, Waivers};
-use crate::step::{Does, Effect, Instance, Stage};
+use crate::step::{Effect, EffectKind, Instance, Stage};
 
 /// By the names of the groups.
 pub(crate) type Cluster = BTreeMap<String, Group>;
@@ -105,7 +105,7 @@ fn replay_effects(
 ) -> Vec<Violation> {
     let mut violations = Vec::new();
     for (stage, mut effects) in stages.enumerate() {
-        effects.sort_by_key(|effect| matches!(effect.does, Does::Start | Does::Join));
+        effects.sort_by_key(|effect| matches!(effect.kind, EffectKind::Start | EffectKind::Join));
         // A failover takes longer than the steps of one stage are apart.
         let mut stopped_primaries = BTreeSet::new();
         for effect in &effects {
@@ -114,7 +114,7 @@ fn replay_effects(
                 .filter_map(|one| one.broken_by(cluster, &stopped_primaries, effect));
             let mut harms = Vec::from_iter(broken);
             if let Some(group) = cluster.get_mut(&effect.group) {
-                if effect.does == Does::Stop && group.primaries.contains(&effect.to) {
+                if effect.kind == EffectKind::Stop && group.primaries.contains(&effect.to) {
                     stopped_primaries.insert(effect.to.member.as_str());
                 }
                 harms.extend(group.apply(effect));
@@ -148,12 +148,14 @@ impl Group {
         self.voters.intersection(&self.running).count() * 2 > self.voters.len()
     }
 
-    fn apply(&mut self, Effect { group, to, does }: &Effect) -> Option<(Harm, String)> {
-        let may_have_served =
-            matches!(does, Does::Drain | Does::Stop | Does::Start) && self.unanswered.remove(to);
+    fn apply(&mut self, Effect { group, to, kind }: &Effect) -> Option<(Harm, String)> {
+        let may_have_served = matches!(
+            kind,
+            EffectKind::Drain | EffectKind::Stop | EffectKind::Start
+        ) && self.unanswered.remove(to);
         let (had_quorum, was_serving) =
             (self.has_quorum(), may_have_served || !self.ready.is_empty());
-        let harm = self.change(to, does);
+        let harm = self.change(to, kind);
         let outage = |is_avoidable| {
             if is_avoidable {
                 Harm::Outage
@@ -184,19 +186,19 @@ impl Group {
         }
     }
 
-    fn change(&mut self, to: &Instance, does: &Does) -> Option<(Harm, String)> {
+    fn change(&mut self, to: &Instance, does: &EffectKind) -> Option<(Harm, String)> {
         let is_namesake = |other: &&Instance| other.member == to.member && other.host != to.host;
         let peers = self.peers(to);
         let has_peer = !peers.is_empty();
         match does {
-            Does::SwitchOver => {
+            EffectKind::SwitchOver => {
                 // Any of them may take over.
                 if has_peer && self.primaries.remove(to) {
                     self.primaries.extend(peers);
                 }
             }
-            Does::Drain => drop(self.ready.remove(to)),
-            Does::Stop => {
+            EffectKind::Drain => drop(self.ready.remove(to)),
+            EffectKind::Stop => {
                 self.ready.remove(to);
                 self.running.remove(to);
                 if self.primaries.remove(to) && self.can_switch_over && has_peer {
@@ -206,7 +208,7 @@ impl Group {
                     ));
                 }
             }
-            Does::Start => {
+            EffectKind::Start => {
                 self.running.insert(to.clone());
                 self.ready.insert(to.clone());
                 let is_led = peers.iter().any(|peer| self.primaries.contains(peer));
@@ -220,14 +222,14 @@ impl Group {
                     .filter(|_| self.has_volumes)?;
                 return Some((Harm::DataLoss, format!("{to} starts while {namesake} runs")));
             }
-            Does::Join => drop(self.voters.insert(to.clone())),
-            Does::Leave => drop(self.voters.remove(to)),
-            Does::Forget => {
+            EffectKind::Join => drop(self.voters.insert(to.clone())),
+            EffectKind::Leave => drop(self.voters.remove(to)),
+            EffectKind::Forget => {
                 for set in [&mut self.voters, &mut self.ready] {
                     set.retain(|one| one.member != to.member);
                 }
             }
-            Does::CopyFrom(source) => {
+            EffectKind::CopyFrom(source) => {
                 if self.running.contains(source) {
                     return Some((
                         Harm::DataLoss,
@@ -239,7 +241,7 @@ impl Group {
                     self.voters.insert(to.clone());
                 }
             }
-            Does::Abandon => {
+            EffectKind::Abandon => {
                 let had_data = self.with_data.remove(to);
                 let has_copy = self.with_data.iter().any(|other| {
                     is_namesake(&other) || self.is_replicated && peers.contains(other)

@@ -44,17 +44,17 @@ pub(crate) use self::declared::{compiled, data_secrets};
 use self::fingerprint::Fingerprint;
 pub(crate) use self::guard::unfinished;
 pub(crate) use self::hosts::Unreachable;
-pub(crate) use self::reconcile::{Edited, keep, must_be_copied, must_be_deployed, update};
+pub(crate) use self::reconcile::{EditPolicy, ensure_copied, ensure_deployed, reconcile, update};
 pub(crate) use self::scope::Scope;
 pub(crate) use self::scratch::Scratch;
 pub(crate) use self::set::set;
-pub(crate) use self::store::Absent;
-use crate::observe::drift::few;
+pub(crate) use self::store::MissingPolicy;
+use crate::observe::drift::abbreviate;
 use crate::repo::sync::Lock;
 use crate::repo::workspace::Workspace;
 use crate::system::outcome::{Failure, Verdict};
 use crate::system::target::On;
-use crate::system::terminal::{ERROR, GOOD, WARNING, eprint, print};
+use crate::system::terminal::{ERROR, SUCCESS, WARNING, eprint, print};
 
 /// Creates the secrets that a cluster lacks, and copies them to where its members read them.
 pub(crate) fn create(
@@ -66,8 +66,8 @@ pub(crate) fn create(
 ) -> Result<Verdict, Failure> {
     let description = compiled(workspace, cluster)?;
     let edited = match allow_danger {
-        true => Edited::Copied,
-        false => Edited::Refused,
+        true => EditPolicy::Copied,
+        false => EditPolicy::Refused,
     };
     let mut verdict = Verdict::Fine;
     for compiled in &description.compiled {
@@ -86,30 +86,30 @@ pub(crate) fn create(
             }
             sealed::open(workspace, compiled)?;
             if guard::is_ci() && sealed::is_sealed(workspace, compiled) {
-                must_be_complete(workspace, compiled)?;
+                ensure_complete(workspace, compiled)?;
             }
-            guard::must_not_run(workspace, compiled, unreachable, &hosts::ask(compiled))?;
+            guard::ensure_never_deployed(workspace, compiled, unreachable, &hosts::ask(compiled))?;
             if !allow_danger {
-                must_be_own(workspace, compiled, on)?;
+                ensure_same_secrets(workspace, compiled, on)?;
             }
         }
         for &scope in &scopes {
-            let kept = update(workspace, compiled, scope, Absent::Named, edited)?;
+            let stored_secrets = update(workspace, compiled, scope, MissingPolicy::Named, edited)?;
             let mut text = format!(
-                "{GOOD}{}:{GOOD:#} {} created, {} already there\n",
-                workspace.shown(&kept.store),
-                kept.made.len(),
-                kept.values.len() - kept.made.len()
+                "{SUCCESS}{}:{SUCCESS:#} {} created, {} already there\n",
+                workspace.display_path(&stored_secrets.store),
+                stored_secrets.created.len(),
+                stored_secrets.values.len() - stored_secrets.created.len()
             );
-            if (1..kept.values.len()).contains(&kept.made.len()) {
-                text += &format!("  new: {}\n", kept.made.join(", "));
+            if (1..stored_secrets.values.len()).contains(&stored_secrets.created.len()) {
+                text += &format!("  new: {}\n", stored_secrets.created.join(", "));
             }
-            for copy in &kept.copies {
-                text += &format!("  copied to {}\n", workspace.shown(copy));
+            for copy in &stored_secrets.copies {
+                text += &format!("  copied to {}\n", workspace.display_path(copy));
             }
             print(&text)?;
             if scope == Scope::Deployed {
-                print(&kept.to_keep(compiled))?;
+                print(&stored_secrets.storage_advice(compiled))?;
                 share(workspace, compiled)?;
                 with_fingerprint(workspace, compiled, |fingerprint| {
                     if allow_danger {
@@ -118,7 +118,7 @@ pub(crate) fn create(
                     fingerprint.record()
                 })?;
             }
-            match kept.missing(workspace) {
+            match stored_secrets.missing(workspace) {
                 // A deployment does not depend on the values for `local`.
                 Some(missing) if scope == Scope::Local && scopes.len() > 1 => {
                     eprint(&format!(
@@ -174,14 +174,14 @@ pub(crate) fn with_fingerprint(
 }
 
 /// Fails if the cluster has, or may have, other secrets than this clone.
-pub(crate) fn must_be_own(
+pub(crate) fn ensure_same_secrets(
     workspace: &Workspace,
     compiled: &Compiled,
     on: Option<On>,
 ) -> Result<(), Failure> {
     with_fingerprint(workspace, compiled, |fingerprint| {
-        fingerprint.must_match(on)?;
-        fingerprint.must_be_first()
+        fingerprint.ensure_matches(on)?;
+        fingerprint.ensure_first()
     })
 }
 
@@ -197,12 +197,12 @@ pub(crate) fn share(workspace: &Workspace, compiled: &Compiled) -> Result<(), Fa
 }
 
 /// Fails with whom to ask if anything would have to be generated.
-pub(crate) fn must_be_complete(workspace: &Workspace, compiled: &Compiled) -> Result<(), Failure> {
+pub(crate) fn ensure_complete(workspace: &Workspace, compiled: &Compiled) -> Result<(), Failure> {
     let (missing, cluster) = (guard::to_generate(workspace, compiled)?, &compiled.name);
     if missing.is_empty() {
         return Ok(());
     }
-    let way = match sealed::reader_names(workspace, compiled)? {
+    let advice = match sealed::reader_names(workspace, compiled)? {
         Some(readers) => format!(
             "run `git pull`; if they are new, a reader ({readers}) runs `cargo xtask secrets {cluster}` on a workstation, and commits secrets/"
         ),
@@ -211,7 +211,7 @@ pub(crate) fn must_be_complete(workspace: &Workspace, compiled: &Compiled) -> Re
         ),
     };
     Err(Failure::Machine(format!(
-        "nothing was generated, and {cluster} lacks {}\n{way}",
-        few(&missing)
+        "nothing was generated, and {cluster} lacks {}\n{advice}",
+        abbreviate(&missing)
     )))
 }

@@ -16,8 +16,8 @@ use lurus_spec::targets::hosts::quoted;
 pub(crate) use self::action::Action;
 pub(crate) use self::purpose::Purpose;
 pub(crate) use self::restart::{Reason, Restart};
-pub(crate) use self::subject::{Does, Effect, Instance, Outgoing, Subject};
-pub(crate) use self::watch::{Watch, leads};
+pub(crate) use self::subject::{Effect, EffectKind, Instance, Outgoing, Subject};
+pub(crate) use self::watch::{Watch, leader_check};
 
 /// Steps that are done at the same time.
 #[derive(Clone, Debug, Default)]
@@ -80,8 +80,8 @@ impl Stage {
     }
 
     /// A stage of one step.
-    pub(crate) fn alone(action: Action, lines: Vec<String>) -> Self {
-        Step::new(action, lines).alone()
+    pub(crate) fn single_step(action: Action, lines: Vec<String>) -> Self {
+        Step::new(action, lines).into_stage()
     }
 }
 
@@ -162,7 +162,7 @@ impl Step {
     }
 
     /// A stage of only this step.
-    pub(crate) fn alone(self) -> Stage {
+    pub(crate) fn into_stage(self) -> Stage {
         Stage::of(vec![self])
     }
 

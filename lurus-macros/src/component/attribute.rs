@@ -10,8 +10,8 @@ use syn::meta::ParseNestedMeta;
 use syn::spanned::Spanned;
 use syn::{Attribute, DeriveInput, Expr, ExprLit, Ident, Lit, LitStr, Path, Token};
 
-use crate::component::errors::{Mistakes, choose};
-use crate::component::{Arity, SetterArgument, Unset};
+use crate::component::errors::{Errors, choose};
+use crate::component::{Arity, OptionDefault, SetterArgument};
 
 /// The content of `#[option(…)]`, before it is compared with the field's type.
 #[derive(Default)]
@@ -30,45 +30,45 @@ pub(super) struct Keys {
     pub(super) call: Option<LitStr>,
     /// Types whose own calls the manual lists with the option.
     pub(super) values: Option<Vec<Path>>,
-    pub(super) entrusted: Option<Path>,
+    pub(super) platform_compatible: Option<Path>,
     /// What to write in place of a second call.
     pub(super) once: Option<LitStr>,
 }
 
 impl Keys {
-    pub(super) fn read(attributes: &[Attribute], mistakes: &mut Mistakes) -> Self {
+    pub(super) fn read(attributes: &[Attribute], errors: &mut Errors) -> Self {
         let mut keys = Self::default();
         for attribute in named(attributes, "option") {
             let read = attribute.parse_nested_meta(|meta| {
                 let path = meta.path.clone();
                 match key(&meta).as_str() {
-                    "default" => set_text(mistakes, &meta, &mut keys.default)?,
-                    "default_value" => set_text(mistakes, &meta, &mut keys.default_value)?,
-                    "once" => set_text(mistakes, &meta, &mut keys.once)?,
-                    "call" => set_text(mistakes, &meta, &mut keys.call)?,
-                    "required" => set_once(mistakes, &meta, &mut keys.required, path),
-                    "plain" => set_once(mistakes, &meta, &mut keys.plain, path),
-                    "manual" => set_once(mistakes, &meta, &mut keys.manual, path),
-                    "entrusted" => set_once(mistakes, &meta, &mut keys.entrusted, path),
+                    "default" => set_text(errors, &meta, &mut keys.default)?,
+                    "default_value" => set_text(errors, &meta, &mut keys.default_value)?,
+                    "once" => set_text(errors, &meta, &mut keys.once)?,
+                    "call" => set_text(errors, &meta, &mut keys.call)?,
+                    "required" => set_once(errors, &meta, &mut keys.required, path),
+                    "plain" => set_once(errors, &meta, &mut keys.plain, path),
+                    "manual" => set_once(errors, &meta, &mut keys.manual, path),
+                    "entrusted" => set_once(errors, &meta, &mut keys.platform_compatible, path),
                     "cost" => {
-                        let literal = text(&meta, mistakes)?;
+                        let literal = text(&meta, errors)?;
                         let cost = choose(&literal, &OptionCost::ALL, OptionCost::word, "a cost");
-                        let cost = mistakes.take(cost);
-                        set_once(mistakes, &meta, &mut keys.cost, cost);
+                        let cost = errors.record(cost);
+                        set_once(errors, &meta, &mut keys.cost, cost);
                     }
                     "needs" => {
-                        let literal = text(&meta, mistakes)?;
+                        let literal = text(&meta, errors)?;
                         let what = "a target feature";
                         let need = choose(&literal, &TargetFeature::ALL, TargetFeature::word, what);
-                        let need = mistakes.take(need);
-                        set_once(mistakes, &meta, &mut keys.needs, need);
+                        let need = errors.record(need);
+                        set_once(errors, &meta, &mut keys.needs, need);
                     }
                     "each" => {
-                        let setter = text(&meta, mistakes)?;
+                        let setter = text(&meta, errors)?;
                         let why = "`each` is the name of the setter that adds one element, as in `each = \"stream\"`";
                         match setter.parse_with(Ident::parse_any) {
-                            Ok(setter) => set_once(mistakes, &meta, &mut keys.each, setter),
-                            Err(_) => mistakes.add(&setter, why),
+                            Ok(setter) => set_once(errors, &meta, &mut keys.each, setter),
+                            Err(_) => errors.add(&setter, why),
                         }
                     }
                     "values" => {
@@ -77,7 +77,7 @@ impl Keys {
                             values.push(value.path.clone());
                             Ok(())
                         })?;
-                        set_once(mistakes, &meta, &mut keys.values, values);
+                        set_once(errors, &meta, &mut keys.values, values);
                     }
                     key => {
                         let why = format!(
@@ -85,105 +85,105 @@ impl Keys {
                              `default_value`, `cost`, `needs`, `entrusted`, `each`, `required`, \
                              `plain`, `manual`, `once`, `call` or `values`"
                         );
-                        mistakes.add(&path, why);
+                        errors.add(&path, why);
                         return skip_value(&meta);
                     }
                 }
                 Ok(())
             });
-            mistakes.take(read);
+            errors.record(read);
         }
         keys
     }
 
     /// The argument of the setter.
-    pub(super) fn argument(&self, mistakes: &mut Mistakes) -> SetterArgument {
+    pub(super) fn argument(&self, errors: &mut Errors) -> SetterArgument {
         match (&self.plain, &self.manual) {
             (None, None) => SetterArgument::Input,
             (Some(_), None) => SetterArgument::Plain,
             (None, Some(_)) => SetterArgument::Manual,
             (Some(plain), Some(_)) => {
                 let why = "`plain` configures the generated setter, but `manual` says that you write it yourself: remove one";
-                mistakes.add(plain, why);
+                errors.add(plain, why);
                 SetterArgument::Manual
             }
         }
     }
 
-    pub(super) fn optional(&self, field: &Ident, mistakes: &mut Mistakes) -> Arity {
-        self.refuse_each(mistakes);
-        self.refuse_required(mistakes);
+    pub(super) fn optional(&self, field: &Ident, errors: &mut Errors) -> Arity {
+        self.refuse_each(errors);
+        self.refuse_required(errors);
         let default = match (&self.default, &self.default_value) {
-            (Some(words), None) => Unset::Words(words.value()),
-            (None, Some(value)) => Unset::Value(value.value()),
+            (Some(words), None) => OptionDefault::Description(words.value()),
+            (None, Some(value)) => OptionDefault::Value(value.value()),
             (None, None) => {
                 let why = format!(
                     "`{field}` has no default: write `default_value = \"…\"`, or describe it in \
                      words with `default = \"…\"`"
                 );
-                mistakes.add(field, why);
-                Unset::Words(String::new())
+                errors.add(field, why);
+                OptionDefault::Description(String::new())
             }
             (Some(words), Some(value)) => {
                 let why = "`default` and `default_value` both give the default: remove one";
-                mistakes.add(words, why);
-                Unset::Value(value.value())
+                errors.add(words, why);
+                OptionDefault::Value(value.value())
             }
         };
         Arity::Optional { default }
     }
 
-    pub(super) fn each(&self, field: &Ident, mistakes: &mut Mistakes) -> Arity {
-        self.refuse_required(mistakes);
+    pub(super) fn each(&self, field: &Ident, errors: &mut Errors) -> Arity {
+        self.refuse_required(errors);
         if let Some(value) = &self.default_value {
             let why = "a list has no `default_value`: describe the default in words with `default = \"…\"`";
-            mistakes.add(value, why);
+            errors.add(value, why);
         }
         if self.each.is_none() {
             let why = format!(
                 "`{field}` holds several values: name the setter that adds one, as in `each = \"stream\"`"
             );
-            mistakes.add(field, why);
+            errors.add(field, why);
         }
         let default = self.default.as_ref();
         let default = default.map_or_else(|| "none".to_owned(), LitStr::value);
         Arity::Each { default }
     }
 
-    pub(super) fn required(&self, field: &Ident, mistakes: &mut Mistakes) -> Arity {
-        self.refuse_each(mistakes);
+    pub(super) fn required(&self, field: &Ident, errors: &mut Errors) -> Arity {
+        self.refuse_each(errors);
         if self.required.is_none() {
             let why = format!(
                 "`{field}` always has a value: write `required`, or make it an `Option<Setting<T>>`"
             );
-            mistakes.add(field, why);
+            errors.add(field, why);
         }
         for default in self.default.iter().chain(&self.default_value) {
             let why = "a `required` option has no default: remove it";
-            mistakes.add(default, why);
+            errors.add(default, why);
         }
         if let Some(manual) = &self.manual {
             let why = "a `required` option has no setter: remove `manual`";
-            mistakes.add(manual, why);
+            errors.add(manual, why);
         } else if self.plain.is_none() {
             let why = format!(
                 "`{field}` needs `plain` with `required`: invalid text would leave it without a value"
             );
-            mistakes.add(field, why);
+            errors.add(field, why);
         }
         Arity::Required
     }
 
-    fn refuse_each(&self, mistakes: &mut Mistakes) {
+    fn refuse_each(&self, errors: &mut Errors) {
         if let Some(each) = &self.each {
-            mistakes.add(each, "`each` is for a field `Vec<Setting<T>>`");
+            errors.add(each, "`each` is for a field `Vec<Setting<T>>`");
         }
     }
 
-    fn refuse_required(&self, mistakes: &mut Mistakes) {
+    fn refuse_required(&self, errors: &mut Errors) {
         if let Some(required) = &self.required {
             let why = "`required` is for a field `Setting<T>`, which always has a value";
-            mistakes.add(required, why);
+            errors.add(required, why);
         }
     }
 }
@@ -198,27 +198,27 @@ pub(super) fn named<'a>(
 }
 
 /// The kind in `#[component(kind = "…")]`.
-pub(super) fn read_kind(input: &DeriveInput, mistakes: &mut Mistakes) -> Option<String> {
+pub(super) fn read_kind(input: &DeriveInput, errors: &mut Errors) -> Option<String> {
     let mut kind: Option<LitStr> = None;
     for attribute in named(&input.attrs, "component") {
         let read = attribute.parse_nested_meta(|meta| {
             let key = key(&meta);
             if key == "kind" {
-                return set_text(mistakes, &meta, &mut kind);
+                return set_text(errors, &meta, &mut kind);
             }
             let why = format!(
                 "`{key}` is not a key of `#[component]`: the only key is `kind`, as in `kind = \"nats\"`"
             );
-            mistakes.add(&meta.path, why);
+            errors.add(&meta.path, why);
             skip_value(&meta)
         });
-        mistakes.take(read);
+        errors.record(read);
     }
     let Some(kind) = kind else {
         let ident = &input.ident;
         let why =
             format!("`{ident}` has no kind: write `#[component(kind = \"…\")]` above the struct");
-        mistakes.add(ident, why);
+        errors.add(ident, why);
         return None;
     };
     let text = kind.value();
@@ -227,7 +227,7 @@ pub(super) fn read_kind(input: &DeriveInput, mistakes: &mut Mistakes) -> Option<
             "`{text}` is not a kind: a lower-case letter, then lower-case letters, digits and `-`, as in \
              `redis-cluster`"
         );
-        mistakes.add(&kind, why);
+        errors.add(&kind, why);
     }
     Some(text)
 }
@@ -240,10 +240,10 @@ fn is_kind(text: &str) -> bool {
 }
 
 /// Notes a value, or that its key is said twice.
-fn set_once<T>(mistakes: &mut Mistakes, meta: &ParseNestedMeta, slot: &mut Option<T>, value: T) {
+fn set_once<T>(errors: &mut Errors, meta: &ParseNestedMeta, slot: &mut Option<T>, value: T) {
     if slot.is_some() {
         let why = format!("`{}` is given twice: remove one", key(meta));
-        mistakes.add(&meta.path, why);
+        errors.add(&meta.path, why);
     } else {
         *slot = Some(value);
     }
@@ -251,12 +251,12 @@ fn set_once<T>(mistakes: &mut Mistakes, meta: &ParseNestedMeta, slot: &mut Optio
 
 /// Notes the text of `key = "text"`, or that its key is said twice.
 fn set_text(
-    mistakes: &mut Mistakes,
+    errors: &mut Errors,
     meta: &ParseNestedMeta,
     slot: &mut Option<LitStr>,
 ) -> syn::Result<()> {
-    let text = text(meta, mistakes)?;
-    set_once(mistakes, meta, slot, text);
+    let text = text(meta, errors)?;
+    set_once(errors, meta, slot, text);
     Ok(())
 }
 
@@ -267,7 +267,7 @@ fn key(meta: &ParseNestedMeta) -> String {
 
 /// The text of `key = "text"`. A value without quotes is a mistake, and is read as if it had them, so that nothing
 /// else is said of it.
-fn text(meta: &ParseNestedMeta, mistakes: &mut Mistakes) -> syn::Result<LitStr> {
+fn text(meta: &ParseNestedMeta, errors: &mut Errors) -> syn::Result<LitStr> {
     let value: Expr = meta.value()?.parse()?;
     if let Expr::Lit(ExprLit {
         lit: Lit::Str(text),
@@ -278,7 +278,7 @@ fn text(meta: &ParseNestedMeta, mistakes: &mut Mistakes) -> syn::Result<LitStr> 
     }
     let (key, unquoted) = (key(meta), value.to_token_stream());
     let why = format!("`{key}` takes a string: write `{key} = \"{unquoted}\"`");
-    mistakes.add(&value, why);
+    errors.add(&value, why);
     Ok(LitStr::new(&unquoted.to_string(), value.span()))
 }
 

@@ -11,9 +11,9 @@ use syn::ext::IdentExt as _;
 use syn::spanned::Spanned;
 use syn::{Ident, Visibility};
 
-use crate::component::common::Common;
+use crate::component::common::CommonSetter;
 use crate::component::field::readable;
-use crate::component::{Arity, Component, ComponentOption, SetterArgument, Unset};
+use crate::component::{Arity, Component, ComponentOption, OptionDefault, SetterArgument};
 
 impl Component {
     /// The constructor and the setters, the reference, and the two traits.
@@ -29,7 +29,9 @@ impl Component {
         let constructor = self.write_constructor();
         let options = &self.options;
         let setters = options.iter().map(|option| option.write_setter(visibility));
-        let held = options.iter().filter_map(ComponentOption::write_held);
+        let held = options
+            .iter()
+            .filter_map(ComponentOption::write_effective_value);
         let common = self.common();
         let common = common.map(|common| common.write(visibility, &self.meta));
         quote! {
@@ -43,12 +45,14 @@ impl Component {
     }
 
     /// The setters that every component has. An option of its own with the same name takes the place of one.
-    fn common(&self) -> impl Iterator<Item = Common> {
-        let own = |common: &Common| {
+    fn common(&self) -> impl Iterator<Item = CommonSetter> {
+        let own = |common: &CommonSetter| {
             let mut options = self.options.iter();
             options.any(|option| option.setter == common.name())
         };
-        Common::ALL.into_iter().filter(move |common| !own(common))
+        CommonSetter::ALL
+            .into_iter()
+            .filter(move |common| !own(common))
     }
 
     fn write_constructor(&self) -> TokenStream {
@@ -247,7 +251,7 @@ impl ComponentOption {
             SetterArgument::Plain => (quote!(#ty), store),
             SetterArgument::Manual => return None,
         };
-        let closing = format!("{often} {}", price(self.cost));
+        let closing = format!("{often} {}", cost_sentence(self.cost));
         Some(quote! {
             #(#doc_attributes)*
             #[doc = ""]
@@ -263,10 +267,10 @@ impl ComponentOption {
     }
 
     /// The method that says which value holds; nothing where the default is no value.
-    fn write_held(&self) -> Option<TokenStream> {
+    fn write_effective_value(&self) -> Option<TokenStream> {
         let (field, ty) = (&self.field, &self.ty);
         let Arity::Optional {
-            default: Unset::Value(default),
+            default: OptionDefault::Value(default),
         } = &self.arity
         else {
             return None;
@@ -297,7 +301,7 @@ impl ComponentOption {
             needs.map(|ability| quote!(::lurus_spec::__private::model::TargetFeature::#ability));
         let needs = some_or_none(needs);
         let call = some_or_none(self.call.as_ref());
-        let (entrusted, values, doc) = (self.entrusted, &self.values, &self.doc);
+        let (entrusted, values, doc) = (self.platform_compatible, &self.values, &self.doc);
         quote! {
             ::lurus_spec::__private::model::OptionDoc {
                 name: #name,
@@ -359,7 +363,7 @@ fn some_or_none(value: Option<impl ToTokens>) -> TokenStream {
 }
 
 /// The sentence that ends a setter's documentation.
-fn price(cost: OptionCost) -> &'static str {
+fn cost_sentence(cost: OptionCost) -> &'static str {
     match cost {
         OptionCost::Nothing => "A change has no effect on running members.",
         OptionCost::Reload => "A change causes a reload.",

@@ -8,7 +8,7 @@ use syn::{Ident, Visibility};
 
 /// A setter that every component has, backed by the field of `Meta` with its name.
 #[derive(Clone, Copy)]
-pub(super) enum Common {
+pub(super) enum CommonSetter {
     On,
     Network,
     Stack,
@@ -18,7 +18,7 @@ pub(super) enum Common {
     MayBeLost,
 }
 
-impl Common {
+impl CommonSetter {
     /// In the order of `lurus_spec::model::COMMON_OPTIONS`.
     pub(super) const ALL: [Self; 7] = [
         Self::On,

@@ -7,16 +7,16 @@ use syn::LitStr;
 
 /// Mistakes that are collected and reported together.
 #[derive(Default)]
-pub(super) struct Mistakes(Option<syn::Error>);
+pub(super) struct Errors(Option<syn::Error>);
 
-impl Mistakes {
+impl Errors {
     /// Notes a mistake, and underlines all of the tokens that made it.
     pub(super) fn add(&mut self, at: &impl ToTokens, text: impl std::fmt::Display) {
         self.join(syn::Error::new_spanned(at, text));
     }
 
     /// The value, or nothing after its error is noted.
-    pub(super) fn take<T>(&mut self, result: syn::Result<T>) -> Option<T> {
+    pub(super) fn record<T>(&mut self, result: syn::Result<T>) -> Option<T> {
         result.map_err(|error| self.join(error)).ok()
     }
 

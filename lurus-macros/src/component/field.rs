@@ -6,13 +6,13 @@ use quote::quote;
 use syn::{GenericArgument, PathArguments, Type};
 
 /// A field's type, taken apart.
-pub(super) enum Wrapped<'a> {
+pub(super) enum FieldType<'a> {
     Optional(&'a Type),
     Each(&'a Type),
     Required(&'a Type),
 }
 
-impl<'a> Wrapped<'a> {
+impl<'a> FieldType<'a> {
     pub(super) fn read(ty: &'a Type) -> Option<Self> {
         if let Some(inner) = argument_of("Setting", ty) {
             Some(Self::Required(inner))

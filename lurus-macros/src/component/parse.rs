@@ -7,13 +7,13 @@ use syn::{Data, DeriveInput, Field, Fields, Ident, Type};
 
 use crate::component::attribute::{Keys, named, read_kind};
 use crate::component::docs::paragraphs;
-use crate::component::errors::{Mistakes, one_of};
-use crate::component::field::Wrapped;
+use crate::component::errors::{Errors, one_of};
+use crate::component::field::FieldType;
 use crate::component::{Arity, Component, ComponentOption, SetterArgument};
 
 impl Component {
     pub(super) fn read(input: &DeriveInput) -> syn::Result<Self> {
-        let mut mistakes = Mistakes::default();
+        let mut errors = Errors::default();
         let ident = &input.ident;
         let refuse = |why: &str| Err(syn::Error::new(ident.span(), why));
         let Data::Struct(data) = &input.data else {
@@ -28,17 +28,17 @@ impl Component {
         };
         if !input.generics.params.is_empty() {
             let why = "a component has no generic parameters: its option table is one constant";
-            mistakes.add(&input.generics, why);
+            errors.add(&input.generics, why);
         }
         // After a mistake these are empty; `finish` returns before anyone reads them.
-        let kind = read_kind(input, &mut mistakes).unwrap_or_default();
+        let kind = read_kind(input, &mut errors).unwrap_or_default();
         let doc = paragraphs(&input.attrs).into_iter().next();
         let doc = doc.unwrap_or_default();
         if doc.is_empty() {
             let why = format!(
                 "`{ident}` has no doc comment: say in one paragraph what it is, with `///`"
             );
-            mistakes.add(ident, why);
+            errors.add(ident, why);
         }
 
         let mut meta = None;
@@ -47,10 +47,10 @@ impl Component {
             let Some(name) = &field.ident else { continue };
             if name == "meta" {
                 meta = Some(name.clone());
-                check_meta(field, &mut mistakes);
+                check_meta(field, &mut errors);
                 continue;
             }
-            let Some(option) = ComponentOption::read(name, field, &mut mistakes) else {
+            let Some(option) = ComponentOption::read(name, field, &mut errors) else {
                 continue;
             };
             let setter = &option.setter;
@@ -58,7 +58,7 @@ impl Component {
                 let first = &first.field;
                 let why =
                     format!("the fields `{first}` and `{name}` have the same setter, `{setter}`");
-                mistakes.add(setter, why);
+                errors.add(setter, why);
             }
             options.push(option);
         }
@@ -66,10 +66,10 @@ impl Component {
             let why = format!(
                 "`{ident}` has no field `meta: Meta`, which holds its name, its placement and rejected values"
             );
-            mistakes.add(ident, why);
+            errors.add(ident, why);
         }
 
-        mistakes.finish()?;
+        errors.finish()?;
         Ok(Self {
             visibility: input.vis.clone(),
             ident: ident.clone(),
@@ -82,48 +82,48 @@ impl Component {
 }
 
 impl ComponentOption {
-    fn read(field: &Ident, syntax: &Field, mistakes: &mut Mistakes) -> Option<Self> {
+    fn read(field: &Ident, syntax: &Field, errors: &mut Errors) -> Option<Self> {
         if named(&syntax.attrs, "option").next().is_none() {
             let why =
                 format!("`{field}` has no `#[option(…)]`: every field but `meta` is an option");
-            mistakes.add(field, why);
+            errors.add(field, why);
             return None;
         }
-        let keys = Keys::read(&syntax.attrs, mistakes);
+        let keys = Keys::read(&syntax.attrs, errors);
         let doc = paragraphs(&syntax.attrs).join("\n\n");
         if doc.is_empty() {
             let why =
                 format!("`{field}` has no doc comment: describe it for the manual with `///`");
-            mistakes.add(field, why);
+            errors.add(field, why);
         }
         if keys.cost.is_none() {
             let costs = one_of(&OptionCost::ALL.map(OptionCost::word));
             let why = format!(
                 "`{field}` does not say what a change costs: write `cost = \"…\"` with {costs}"
             );
-            mistakes.add(field, why);
+            errors.add(field, why);
         }
-        let argument = keys.argument(mistakes);
-        let Some(wrapped) = Wrapped::read(&syntax.ty) else {
+        let argument = keys.argument(errors);
+        let Some(wrapped) = FieldType::read(&syntax.ty) else {
             let why = "an option is `Option<Setting<T>>`, `Vec<Setting<T>>` with `each`, or `Setting<T>` with `required`";
-            mistakes.add(&syntax.ty, why);
+            errors.add(&syntax.ty, why);
             return None;
         };
         let (ty, arity) = match wrapped {
-            Wrapped::Optional(ty) => (ty, keys.optional(field, mistakes)),
-            Wrapped::Each(ty) => (ty, keys.each(field, mistakes)),
-            Wrapped::Required(ty) => (ty, keys.required(field, mistakes)),
+            FieldType::Optional(ty) => (ty, keys.optional(field, errors)),
+            FieldType::Each(ty) => (ty, keys.each(field, errors)),
+            FieldType::Required(ty) => (ty, keys.required(field, errors)),
         };
         let is_derived =
             matches!(arity, Arity::Optional { .. }) && !matches!(argument, SetterArgument::Manual);
         if let Some(once) = keys.once.as_ref().filter(|_| !is_derived) {
             let why = "`once` is for the generated setter of an `Option<Setting<T>>`: remove it, and call `Meta::set_once` in a setter of your own";
-            mistakes.add(once, why);
+            errors.add(once, why);
         }
         let setter = keys.each.unwrap_or_else(|| field.clone());
         if let Some((_, why)) = RESERVED.iter().find(|(name, _)| setter == name) {
             let why = format!("an option cannot be called `{setter}`: {why}");
-            mistakes.add(&setter, why);
+            errors.add(&setter, why);
         }
         Some(Self {
             field: field.clone(),
@@ -133,7 +133,7 @@ impl ComponentOption {
             argument,
             cost: keys.cost??,
             needs: keys.needs.flatten(),
-            entrusted: keys.entrusted.is_some(),
+            platform_compatible: keys.platform_compatible.is_some(),
             once: keys.once.map(|help| help.value()),
             call: keys.call.map(|call| call.value()),
             values: keys.values.unwrap_or_default(),
@@ -144,15 +144,15 @@ impl ComponentOption {
 }
 
 /// The field `meta` has the type `Meta` and no attribute.
-fn check_meta(field: &Field, mistakes: &mut Mistakes) {
+fn check_meta(field: &Field, errors: &mut Errors) {
     if !matches!(&field.ty, Type::Path(path) if path.path.segments.last().is_some_and(|last| last.ident == "Meta"))
     {
         let why = "the field `meta` has the type `lurus::authoring::Meta`";
-        mistakes.add(&field.ty, why);
+        errors.add(&field.ty, why);
     }
     if let Some(attribute) = named(&field.attrs, "option").next() {
         let why = "`meta` is not an option: its setters are the same on every component";
-        mistakes.add(attribute, why);
+        errors.add(attribute, why);
     }
 }
 

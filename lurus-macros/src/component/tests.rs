@@ -13,7 +13,7 @@ fn expand(struct_tokens: TokenStream) -> String {
 }
 
 /// Every message, in the order of the source.
-fn mistakes(struct_tokens: TokenStream) -> Vec<String> {
+fn errors(struct_tokens: TokenStream) -> Vec<String> {
     let input: DeriveInput = syn::parse2(struct_tokens).expect("a struct");
     match derive(&input) {
         Ok(_) => Vec::new(),
@@ -23,7 +23,7 @@ fn mistakes(struct_tokens: TokenStream) -> Vec<String> {
 
 #[test]
 fn every_mistake_is_told_at_once() {
-    let told = mistakes(quote! {
+    let told = errors(quote! {
         #[component(kind = "Web")]
         struct Web {
             #[option(cost = "never", retries = 3, default = "80")]
@@ -71,7 +71,7 @@ fn what_holds_when_unset_is_a_value_or_words() {
 
 #[test]
 fn a_default_is_said_once_and_where_there_can_be_one() {
-    let told = mistakes(quote! {
+    let told = errors(quote! {
         /// A server.
         #[component(kind = "web")]
         struct Web {

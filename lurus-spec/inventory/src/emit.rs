@@ -11,7 +11,7 @@ use proc_macro2::{Ident, Literal, Span, TokenStream};
 use quote::quote;
 
 use crate::parse::Located;
-use crate::site::{Host, Images, MirrorOf, Network, Pin, Site};
+use crate::site::{Host, Images, Network, Pin, RegistryMirror, Site};
 
 /// Generates the code: `images` first, then the sites by name, then the rule files by path.
 pub(crate) fn code(
@@ -32,7 +32,7 @@ pub(crate) fn code(
 fn image_module(images: &Images) -> String {
     let Images { path, pins } = images;
     let rows = pins.iter().map(|Pin { name, image }| {
-        let image = placed(image);
+        let image = with_origin(image);
         quote!(ImageRow { name: #name, image: #image })
     });
     let named = pins.iter();
@@ -51,9 +51,9 @@ fn image_module(images: &Images) -> String {
 fn site_module(name: &str, site: &Site, requirements: Option<&str>) -> String {
     let path = &site.path;
     let networks = site.networks.iter().map(|network| {
-        let (name, cidr) = (placed(&network.name), placed(&network.cidr));
-        let gateway = some_or_none(network.gateway.as_ref().map(placed));
-        let routed = network.routed.iter().map(placed);
+        let (name, cidr) = (with_origin(&network.name), with_origin(&network.cidr));
+        let gateway = some_or_none(network.gateway.as_ref().map(with_origin));
+        let routed = network.routed.iter().map(with_origin);
         quote!(NetworkRow { name: #name, cidr: #cidr, gateway: #gateway, routed: &[#(#routed),*] })
     });
     let hosts = site.hosts.iter().map(host_row);
@@ -71,7 +71,7 @@ fn site_module(name: &str, site: &Site, requirements: Option<&str>) -> String {
         mirror_rows()
     ));
     for network in &site.networks {
-        if let Some(range) = network.local.as_ref().map(placed) {
+        if let Some(range) = network.local.as_ref().map(with_origin) {
             let name = &network.name.value;
             value = quote!(::lurus_spec::__private::model::rows::with_local_range(#value, #path, #name, #range));
         }
@@ -175,7 +175,7 @@ fn host_doc(host: &Host) -> String {
 
 fn host_row(host: &Host) -> TokenStream {
     let addresses = host.addresses.iter().map(|(network, ip)| {
-        let ip = placed(ip);
+        let ip = with_origin(ip);
         quote!((#network, #ip))
     });
     let instance = host.instance.as_ref().map(|instance| {
@@ -183,15 +183,19 @@ fn host_row(host: &Host) -> TokenStream {
         quote!(#name)
     });
     let instance = some_or_none(instance);
-    let optional = |text: &Option<Located<String>>| some_or_none(text.as_ref().map(placed));
+    let optional = |text: &Option<Located<String>>| some_or_none(text.as_ref().map(with_origin));
     let [disk_kind, zone, public] = [&host.disk_kind, &host.zone, &host.public].map(optional);
     let [public_ipv6, public_nat] = [&host.public_ipv6, &host.public_nat].map(optional);
     let [ssh_address, ssh_user, ssh_port] =
         [&host.ssh_address, &host.ssh_user, &host.ssh_port].map(optional);
-    let open_ports = host.open_ports.iter().map(placed);
+    let open_ports = host.open_ports.iter().map(with_origin);
     let count = Literal::u32_unsuffixed(host.cores.value);
-    let cores = with_place(&quote!(#count), &host.cores);
-    let (name, memory, disk) = (placed(&host.name), placed(&host.memory), placed(&host.disk));
+    let cores = with_location(&quote!(#count), &host.cores);
+    let (name, memory, disk) = (
+        with_origin(&host.name),
+        with_origin(&host.memory),
+        with_origin(&host.disk),
+    );
     let addresses = quote!(&[#(#addresses),*]);
     quote!(HostRow {
         name: #name, addresses: #addresses, cores: #cores, memory: #memory, instance: #instance,
@@ -201,9 +205,9 @@ fn host_row(host: &Host) -> TokenStream {
     })
 }
 
-fn mirror_row(MirrorOf { of, mirror }: &MirrorOf) -> TokenStream {
+fn mirror_row(RegistryMirror { of, mirror }: &RegistryMirror) -> TokenStream {
     let of = some_or_none(of.as_ref().map(|of| quote!(#of)));
-    let mirror = placed(mirror);
+    let mirror = with_origin(mirror);
     quote!(MirrorRow { of: #of, mirror: #mirror })
 }
 
@@ -214,12 +218,12 @@ fn some_or_none(value: Option<TokenStream>) -> TokenStream {
     }
 }
 
-fn placed(text: &Located<String>) -> TokenStream {
+fn with_origin(text: &Located<String>) -> TokenStream {
     let value = &text.value;
-    with_place(&quote!(#value), text)
+    with_location(&quote!(#value), text)
 }
 
-fn with_place<T>(value: &TokenStream, Located { origin, .. }: &Located<T>) -> TokenStream {
+fn with_location<T>(value: &TokenStream, Located { origin, .. }: &Located<T>) -> TokenStream {
     let [line, column] = [origin.line, origin.column].map(Literal::u32_unsuffixed);
     quote!((#value, #line, #column))
 }

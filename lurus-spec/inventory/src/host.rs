@@ -10,9 +10,9 @@ use lurus_report::{Diagnostic, nearest};
 use toml::de::DeValue;
 
 use crate::instance;
-use crate::parse::{Entry, Located, shown};
+use crate::parse::{Entry, Located, display_key};
 use crate::site::Host;
-use crate::table_reader::{Hint, Key, Reading, optional, required, required_without};
+use crate::table_reader::{Hint, Key, TableReader, optional, required, required_without};
 
 const ADDRESSES: Key = required("addresses", "addresses = { data = \"10.0.1.11\" }");
 const INSTANCE: Key = optional("instance", "instance = \"ecs.r7.xlarge\"");
@@ -68,13 +68,13 @@ const INSTEAD: &str = "`instance = \"ecs.r7.xlarge\"` in place of `cores` and `m
 
 /// The cores and the memory of a host, and the instance type that determines both, if there is one.
 #[derive(Default)]
-struct Given {
+struct HostSize {
     cores: Option<Located<u32>>,
     memory: Option<Located<String>>,
     instance: Option<Located<String>>,
 }
 
-impl Reading<'_> {
+impl TableReader<'_> {
     pub(crate) fn hosts(&mut self, hosts: &Entry<'_>, declared: &[&str]) -> Vec<Host> {
         let Some(table) = self.table(hosts, "[hosts.node-1]") else {
             return Vec::new();
@@ -92,7 +92,7 @@ impl Reading<'_> {
             let help = "write another name, such as `node-1`";
             self.refuse(&entry.key_origin, title, label, help);
         }
-        let what = format!("host {}", shown(entry.key));
+        let what = format!("host {}", display_key(entry.key));
         let [
             addresses,
             instance,
@@ -133,7 +133,7 @@ impl Reading<'_> {
         let addresses = addresses.and_then(|field| self.addresses(&field, &what, declared));
         let given = match instance {
             Some(field) => self.instance(&field, &what, [cores, memory]),
-            None => Given {
+            None => HostSize {
                 cores: cores.and_then(|field| self.cores(&field, &what)),
                 memory: memory.and_then(|field| self.text::<Size>(&field, &what, MEMORY.example)),
                 instance: None,
@@ -219,14 +219,14 @@ impl Reading<'_> {
         field: &Entry<'_>,
         what: &str,
         besides: [Option<Entry<'_>>; 2],
-    ) -> Given {
+    ) -> HostSize {
         let DeValue::String(text) = field.value else {
             self.wrong_type(field, what, "a string", INSTANCE.example);
-            return Given::default();
+            return HostSize::default();
         };
         let Some(found) = instance::named(text) else {
             self.unknown_instance(field, text);
-            return Given::default();
+            return HostSize::default();
         };
         let cores = found.cores;
         let memory = format!("{}GiB", found.memory_gib);
@@ -241,7 +241,7 @@ impl Reading<'_> {
             let help = "remove either `cores` and `memory`, or `instance`";
             self.findings.push(finding.help(help));
         }
-        Given {
+        HostSize {
             cores: Some(field.located(cores)),
             memory: Some(field.located(memory)),
             instance: Some(field.located(found.name.to_owned())),
@@ -249,13 +249,13 @@ impl Reading<'_> {
     }
 
     fn unknown_instance(&mut self, field: &Entry<'_>, text: &str) {
-        let title = format!("`{}` is not a known instance type", shown(text));
+        let title = format!("`{}` is not a known instance type", display_key(text));
         let size = "write its `cores` and `memory`";
         // A similar name of another family is another machine, perhaps with another CPU architecture.
         let family = text.rsplit_once('.').map(|(family, _)| family);
         let same = instance::names()
             .filter(|name| family.is_none_or(|family| name.starts_with(&format!("{family}."))));
-        let help = match nearest(&shown(text), same) {
+        let help = match nearest(&display_key(text), same) {
             Some(near) => format!("did you mean `{near}`? for another type, {size}"),
             None => format!("{size} instead"),
         };
@@ -271,7 +271,7 @@ impl Reading<'_> {
         let table = self.table(field, ADDRESSES.example)?;
         let entries = self.source.entries(table);
         let address = |entry: &Entry<'_>| {
-            let network = shown(entry.key);
+            let network = display_key(entry.key);
             if !declared.contains(&entry.key) {
                 let title =
                     format!("{what} has an address on network {network}, which is not declared");

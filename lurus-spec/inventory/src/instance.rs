@@ -11,17 +11,17 @@ pub(crate) struct Instance {
 }
 
 pub(crate) fn named(name: &str) -> Option<&'static Instance> {
-    CATALOGUE.iter().find(|instance| instance.name == name)
+    INSTANCE_TYPES.iter().find(|instance| instance.name == name)
 }
 
 /// The names of all instance types, sorted.
 pub(crate) fn names() -> impl Iterator<Item = &'static str> {
-    CATALOGUE.iter().map(|instance| instance.name)
+    INSTANCE_TYPES.iter().map(|instance| instance.name)
 }
 
 /// Sorted by family, and by size within a family.
 #[rustfmt::skip] // A table.
-const CATALOGUE: &[Instance] = &[
+const INSTANCE_TYPES: &[Instance] = &[
     of("c6i.large",       2,   4),
     of("c6i.xlarge",      4,   8),
     of("c6i.2xlarge",     8,  16),
@@ -67,8 +67,8 @@ mod tests {
     fn rows_are_sorted_and_regular() {
         let family = |name: &'static str| name.rsplit_once('.').unwrap().0;
         let key = |instance: &Instance| (family(instance.name), instance.cores);
-        assert!(CATALOGUE.is_sorted_by(|a, b| key(a) < key(b)));
-        for instance in CATALOGUE {
+        assert!(INSTANCE_TYPES.is_sorted_by(|a, b| key(a) < key(b)));
+        for instance in INSTANCE_TYPES {
             assert!(
                 instance.name.parse::<InstanceType>().is_ok(),
                 "{}",

@@ -203,7 +203,7 @@ const REQUIREMENTS: &str = "spec/patroni-requirements.txt";
 const IMAGES: &str = "images";
 
 /// Rust keywords, which cannot be the name of a module or a crate.
-pub const WORDS_OF_RUST: &[&str] = &[
+pub const RUST_KEYWORDS: &[&str] = &[
     "abstract", "as", "async", "await", "become", "box", "break", "const", "continue", "crate",
     "do", "dyn", "else", "enum", "extern", "false", "final", "fn", "for", "gen", "if", "impl",
     "in", "let", "loop", "macro", "match", "mod", "move", "mut", "override", "priv", "pub", "ref",
@@ -216,7 +216,7 @@ fn misnamed(file: &File) -> Option<Diagnostic> {
     let stem = file.stem();
     let why = match stem.parse::<lurus_literal::Name>() {
         Err(error) => error.to_string(),
-        Ok(_) if WORDS_OF_RUST.contains(&stem) => format!("`{stem}` is a Rust keyword"),
+        Ok(_) if RUST_KEYWORDS.contains(&stem) => format!("`{stem}` is a Rust keyword"),
         Ok(_) => return None,
     };
     let title = format!(
@@ -231,43 +231,43 @@ const ENDINGS: [&str; 3] = ["yml", "yaml", "rules"];
 
 /// The use of a file below `spec/`, determined by its path.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Role {
+pub enum FileRole {
     /// A data file: pass it to [`compile`].
     Data,
     /// A file among the rule files that does not have their extension. Pass it to [`compile`] without its bytes, so
     /// that the checks of the cluster can report that it is not read.
-    PassedOver,
+    Ignored,
     /// Any other file, such as Rust code or documentation.
     Other,
 }
 
 /// Determines the use of a file.
-pub fn role(path: &str) -> Role {
+pub fn role(path: &str) -> FileRole {
     let name = path.rsplit('/').next().unwrap_or(path);
     let (stem, ending) = name.rsplit_once('.').unwrap_or((name, ""));
     // Editors and file managers leave these beside any file.
     if name.starts_with(['.', '#']) || name.ends_with('~') || name.ends_with(":Zone.Identifier") {
-        return Role::Other;
+        return FileRole::Other;
     }
     let Some(below) = path.strip_prefix(RULES) else {
         let is_site = path
             .strip_prefix("spec/")
             .is_some_and(|name| !name.contains('/'));
         return if is_site && ending == "toml" || path == REQUIREMENTS {
-            Role::Data
+            FileRole::Data
         } else {
-            Role::Other
+            FileRole::Other
         };
     };
     // Hidden folders belong to editors and to git.
     let is_hidden = below.split('/').any(|part| part.starts_with('.'));
     let is = |known: &[&str]| known.iter().any(|known| known.eq_ignore_ascii_case(ending));
     if is_hidden || is(&["md", "txt", "rs"]) || stem.eq_ignore_ascii_case("readme") {
-        Role::Other
+        FileRole::Other
     } else if is(&ENDINGS) {
-        Role::Data
+        FileRole::Data
     } else {
-        Role::PassedOver
+        FileRole::Ignored
     }
 }
 

@@ -6,16 +6,16 @@
 use lurus_literal::{Mirror, Registry};
 use toml::de::DeValue;
 
-use crate::parse::{Entry, shown};
-use crate::site::MirrorOf;
-use crate::table_reader::{Key, Reading, optional};
+use crate::parse::{Entry, display_key};
+use crate::site::RegistryMirror;
+use crate::table_reader::{Key, TableReader, optional};
 
 const MIRROR: Key = optional("mirror", "mirror = \"registry.example.com/mirror\"");
 const MIRRORS: Key = optional("mirrors", "[registry.mirrors]");
 
-impl Reading<'_> {
+impl TableReader<'_> {
     /// Reads the mirrors: first the one for all registries, then those for single registries in the order of the file.
-    pub(crate) fn mirrors(&mut self, entry: &Entry<'_>) -> Vec<MirrorOf> {
+    pub(crate) fn mirrors(&mut self, entry: &Entry<'_>) -> Vec<RegistryMirror> {
         let keys = [MIRROR, MIRRORS];
         let Some([every, single]) = self.fields(entry, "the registry", "[registry]", keys, &[])
         else {
@@ -23,14 +23,14 @@ impl Reading<'_> {
         };
         let every = every.and_then(|field| {
             let mirror = self.text::<Mirror>(&field, "the registry", MIRROR.example)?;
-            Some(MirrorOf { of: None, mirror })
+            Some(RegistryMirror { of: None, mirror })
         });
         let single = single.map(|field| self.mirrors_of(&field));
         let single = single.into_iter().flatten();
         every.into_iter().chain(single).collect()
     }
 
-    fn mirrors_of(&mut self, field: &Entry<'_>) -> Vec<MirrorOf> {
+    fn mirrors_of(&mut self, field: &Entry<'_>) -> Vec<RegistryMirror> {
         let Some(table) = self.table(field, MIRRORS.example) else {
             return Vec::new();
         };
@@ -41,9 +41,12 @@ impl Reading<'_> {
                 return None;
             }
             let of = self.name::<Registry>(entry);
-            let example = format!("\"{}\" = \"registry.example.com/mirror\"", shown(entry.key));
+            let example = format!(
+                "\"{}\" = \"registry.example.com/mirror\"",
+                display_key(entry.key)
+            );
             let mirror = self.text::<Mirror>(entry, "the mirrors", &example);
-            Some(MirrorOf {
+            Some(RegistryMirror {
                 of: Some(of?.value),
                 mirror: mirror?,
             })
@@ -53,7 +56,7 @@ impl Reading<'_> {
 
     /// Reports `docker.io = "…"` without quotes, which TOML reads as a table `docker` with a key `io`.
     fn unquoted(&mut self, entry: &Entry<'_>) {
-        let title = format!("`{}` of the mirrors is a table", shown(entry.key));
+        let title = format!("`{}` of the mirrors is a table", display_key(entry.key));
         let help = "put the registry in quotation marks, as in `\"docker.io\" = \"registry.example.com/mirror\"`";
         self.refuse(&entry.key_origin, title, "expected a registry", help);
     }

@@ -12,7 +12,7 @@ use toml::de::{DeTable, DeValue};
 use crate::{File, MAX_BYTES};
 
 /// The most syntax errors that are reported for one file. One error often causes others after it.
-const MAX_MISTAKES: usize = 20;
+const MAX_ERRORS: usize = 20;
 
 /// The text of a file.
 pub(crate) struct Source<'a>(Lines<'a>);
@@ -93,7 +93,7 @@ impl<'a> Source<'a> {
             if !places.insert(place.line) {
                 continue;
             }
-            if mistakes.len() == MAX_MISTAKES {
+            if mistakes.len() == MAX_ERRORS {
                 let title = format!("`{}` has more mistakes than are shown here", self.path());
                 mistakes.push(Diagnostic::error(None, title).help("fix the shown mistakes first"));
                 break;
@@ -102,7 +102,7 @@ impl<'a> Source<'a> {
                 let (finding, end) = self.double(start);
                 mistakes.push(finding);
                 again = end;
-            } else if self.has_odd_space(start) {
+            } else if self.has_unicode_space(start) {
                 let title = "this is not an ordinary space: it was probably pasted from a web page";
                 let finding = Diagnostic::error(None, title).primary(place, "");
                 mistakes.push(finding.help("type a space in its place"));
@@ -114,7 +114,7 @@ impl<'a> Source<'a> {
     }
 
     /// Whether a space begins at this byte that looks like others and means nothing in TOML.
-    fn has_odd_space(&self, at: usize) -> bool {
+    fn has_unicode_space(&self, at: usize) -> bool {
         let next = self.text().get(at..).and_then(|rest| rest.chars().next());
         next.is_some_and(|next| next.is_whitespace() && !next.is_ascii())
     }
@@ -142,7 +142,7 @@ impl<'a> Source<'a> {
             }
             byte += earlier.len();
         }
-        let title = format!("`{}` is defined twice", shown(name(line)));
+        let title = format!("`{}` is defined twice", display_key(name(line)));
         let mut finding = Diagnostic::error(None, title).primary(self.origin(at), "again");
         if let Some(first) = first {
             finding = finding.secondary(self.origin(first), "first here");
@@ -193,7 +193,7 @@ pub(crate) struct Located<T> {
 const MAX_SHOWN: usize = 70;
 
 /// A key as shown in findings: control characters are escaped, and long keys are cut off.
-pub(crate) fn shown(key: &str) -> String {
+pub(crate) fn display_key(key: &str) -> String {
     let escaped = key.escape_debug().to_string();
     match escaped.char_indices().nth(MAX_SHOWN) {
         Some((end, _)) => format!("{}…", &escaped[..end]),

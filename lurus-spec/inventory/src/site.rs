@@ -6,8 +6,8 @@
 use lurus_literal::{Cidr, Image, Ip, Name};
 use lurus_report::Diagnostic;
 
-use crate::parse::{Entry, Located, Source, shown};
-use crate::table_reader::{Hint, Key, Reading, optional, required};
+use crate::parse::{Entry, Located, Source, display_key};
+use crate::table_reader::{Hint, Key, TableReader, optional, required};
 
 /// The data in `images.toml`.
 pub(crate) struct Images {
@@ -26,7 +26,7 @@ pub(crate) struct Site {
     pub(crate) path: String,
     pub(crate) networks: Vec<Network>,
     pub(crate) hosts: Vec<Host>,
-    pub(crate) mirrors: Vec<MirrorOf>,
+    pub(crate) mirrors: Vec<RegistryMirror>,
 }
 
 /// `[networks.<name>]`
@@ -61,7 +61,7 @@ pub(crate) struct Host {
 }
 
 /// `[registry]`
-pub(crate) struct MirrorOf {
+pub(crate) struct RegistryMirror {
     /// The registry; `None` for every registry.
     pub(crate) of: Option<String>,
     pub(crate) mirror: Located<String>,
@@ -69,8 +69,8 @@ pub(crate) struct MirrorOf {
 
 /// Reads `images.toml`.
 pub(crate) fn images(source: &Source<'_>) -> (Images, Vec<Diagnostic>) {
-    let (root, mistakes) = source.tables();
-    let mut reading = Reading::new(source, mistakes);
+    let (root, errors) = source.tables();
+    let mut reading = TableReader::new(source, errors);
     let mut images = Images {
         path: source.path().to_owned(),
         pins: Vec::new(),
@@ -85,8 +85,8 @@ pub(crate) fn images(source: &Source<'_>) -> (Images, Vec<Diagnostic>) {
 }
 
 pub(crate) fn site(source: &Source<'_>) -> (Site, Vec<Diagnostic>) {
-    let (root, mistakes) = source.tables();
-    let mut reading = Reading::new(source, mistakes);
+    let (root, errors) = source.tables();
+    let mut reading = TableReader::new(source, errors);
     let mut site = Site {
         path: source.path().to_owned(),
         ..Site::default()
@@ -124,7 +124,7 @@ const GATEWAY: Key = optional("gateway", "gateway = \"10.0.1.1\"");
 const ROUTED: Key = optional("routed", "routed = { munich = \"10.8.1.0/24\" }");
 const LOCAL: Key = optional("local", "local = \"10.213.0.0/24\"");
 
-impl Reading<'_> {
+impl TableReader<'_> {
     fn pins(&mut self, images: &Entry<'_>) -> Vec<Pin> {
         let Some(table) = self.table(images, "[images]") else {
             return Vec::new();
@@ -132,8 +132,8 @@ impl Reading<'_> {
         let entries = self.source.entries(table);
         let pin = |entry: &Entry<'_>| {
             let name = self.name::<Name>(entry);
-            let what = format!("image {}", shown(entry.key));
-            let example = format!("{0} = \"{0}:1.2.3\"", shown(entry.key));
+            let what = format!("image {}", display_key(entry.key));
+            let example = format!("{0} = \"{0}:1.2.3\"", display_key(entry.key));
             let image = self.text::<Image>(entry, &what, &example);
             Some(Pin {
                 name: name?.value,
@@ -154,7 +154,7 @@ impl Reading<'_> {
 
     fn network(&mut self, entry: &Entry<'_>) -> Option<Network> {
         let name = self.name::<Name>(entry);
-        let what = format!("network {}", shown(entry.key));
+        let what = format!("network {}", display_key(entry.key));
         let keys = [CIDR, GATEWAY, ROUTED, LOCAL];
         let [cidr, gateway, routed, local] =
             self.fields(entry, &what, "[networks.data]", keys, &[])?;

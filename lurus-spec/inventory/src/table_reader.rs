@@ -7,22 +7,22 @@ use lurus_literal::Literal;
 use lurus_report::{Diagnostic, Origin, nearest};
 use toml::de::{DeTable, DeValue};
 
-use crate::parse::{Entry, Located, Source, shown};
+use crate::parse::{Entry, Located, Source, display_key};
 
 /// The state while one file is read. It collects the mistakes.
-pub(crate) struct Reading<'a> {
+pub(crate) struct TableReader<'a> {
     pub(crate) source: &'a Source<'a>,
     /// Syntax errors in the file.
-    mistakes: Vec<Diagnostic>,
+    errors: Vec<Diagnostic>,
     /// Mistakes in its values.
     pub(crate) findings: Vec<Diagnostic>,
 }
 
-impl<'a> Reading<'a> {
-    pub(crate) fn new(source: &'a Source<'a>, mistakes: Vec<Diagnostic>) -> Self {
+impl<'a> TableReader<'a> {
+    pub(crate) fn new(source: &'a Source<'a>, errors: Vec<Diagnostic>) -> Self {
         Self {
             source,
-            mistakes,
+            errors,
             findings: Vec::new(),
         }
     }
@@ -42,11 +42,11 @@ impl<'a> Reading<'a> {
     /// Every mistake. Values on a line with a syntax error are not reported again.
     pub(crate) fn findings(mut self) -> Vec<Diagnostic> {
         let line = |finding: &Diagnostic| finding.place().map(|place| place.line);
-        let broken: Vec<_> = self.mistakes.iter().map(line).collect();
+        let broken: Vec<_> = self.errors.iter().map(line).collect();
         self.findings
             .retain(|finding| !broken.contains(&line(finding)));
-        self.mistakes.append(&mut self.findings);
-        self.mistakes
+        self.errors.append(&mut self.findings);
+        self.errors
     }
 
     /// Reads the key as a name.
@@ -65,7 +65,7 @@ impl<'a> Reading<'a> {
             self.wrong_type(field, what, "a string", example);
             return None;
         };
-        let label = format!("`{}` of {what}", shown(field.key));
+        let label = format!("`{}` of {what}", display_key(field.key));
         self.checked::<T>(text, &field.value_origin, &label)
     }
 
@@ -99,7 +99,11 @@ impl<'a> Reading<'a> {
     ) -> Option<&'t DeTable<'t>> {
         let table = entry.value.as_table();
         if table.is_none() {
-            let title = format!("`{}` is {}", shown(entry.key), with_article(entry.value));
+            let title = format!(
+                "`{}` is {}",
+                display_key(entry.key),
+                with_article(entry.value)
+            );
             let help = format!("write `{example}`");
             self.refuse(&entry.value_origin, title, "expected a table", help);
         }
@@ -143,7 +147,7 @@ impl<'a> Reading<'a> {
                 Presence::Never => continue,
             };
             // A line with a syntax error may contain the missing key, so nothing is reported then.
-            if field.is_none() && !there(key.name) && self.mistakes.is_empty() {
+            if field.is_none() && !there(key.name) && self.errors.is_empty() {
                 let title = format!("{what} has no `{}`", key.name);
                 self.refuse(&entry.key_origin, title, "", help);
             }
@@ -158,7 +162,7 @@ impl<'a> Reading<'a> {
         known: &[&str],
         hint: Option<Hint>,
     ) {
-        let title = format!("`{}` is not a key of {what}", shown(entry.key));
+        let title = format!("`{}` is not a key of {what}", display_key(entry.key));
         let help = match hint {
             Some((keys, help)) if keys.contains(&entry.key) => help.to_owned(),
             Some(_) | None => match nearest(entry.key, known.iter().copied()) {
@@ -179,7 +183,7 @@ impl<'a> Reading<'a> {
         expected: &str,
         example: &str,
     ) {
-        let (key, is) = (shown(field.key), with_article(field.value));
+        let (key, is) = (display_key(field.key), with_article(field.value));
         let title = format!("`{key}` of {what} is {is}");
         let (label, help) = (format!("expected {expected}"), format!("write `{example}`"));
         self.refuse(&field.value_origin, title, label, help);

@@ -33,9 +33,9 @@ fn site(text: impl Into<Vec<u8>>) -> File {
 /// The mistakes of a file: the title of each, its places with their labels, and its help. A place that only explains
 /// the mistake begins with `see`.
 #[track_caller]
-fn mistakes(file: File) -> String {
+fn errors(file: File) -> String {
     let report = compile(&[file]).unwrap_err();
-    let told = report.iter().map(|finding| {
+    let findings = report.iter().map(|finding| {
         let labels = finding.labels.iter();
         let labels = labels.map(|label| match label.kind {
             LabelKind::Primary => format!("{} {}", label.origin, label.text),
@@ -46,7 +46,7 @@ fn mistakes(file: File) -> String {
         let lines = lines.chain(help).map(|line| line.trim_end().to_owned());
         lines.collect::<Vec<_>>().join("\n")
     });
-    told.collect::<Vec<_>>().join("\n\n")
+    findings.collect::<Vec<_>>().join("\n\n")
 }
 
 /// The mistakes of a site with a good network and a good host, in which one text is replaced.
@@ -54,7 +54,7 @@ fn mistakes(file: File) -> String {
 fn with(good: &str, bad: &str) -> String {
     let text = format!("{NETWORKS}{HOST}");
     assert!(text.contains(good), "{good}");
-    mistakes(site(text.replace(good, bad)))
+    errors(site(text.replace(good, bad)))
 }
 
 #[test]
@@ -95,7 +95,7 @@ fn a_rented_server_has_ssh_settings_a_public_address_and_no_gateway() {
 #[test]
 fn mistakes_in_the_keys_of_a_rented_server_say_what_to_type() {
     let keys = "ssh = \"admin@a\"\nssh_user = \"-v\"\nssh_port = 65536\nopen_ports = [\"80/tcp\", 81, \"82\"]\n";
-    assert_snapshot!(mistakes(site(format!("{NETWORKS}{HOST}{keys}"))), @r#"
+    assert_snapshot!(errors(site(format!("{NETWORKS}{HOST}{keys}"))), @r#"
     `ssh` is not a key of host node-1
     spec/minimal.toml:9:1
     help: write `ssh_address = "203.0.113.7"`, `ssh_user = "admin"` or `ssh_port = 2222`; keys and jump hosts belong in ~/.ssh/config
@@ -256,7 +256,7 @@ fn wrong_types() {
     spec/minimal.toml:5:13 expected a table
     help: write `addresses = { data = "10.0.1.11" }`
     "#);
-    assert_snapshot!(mistakes(site("hosts = 3\nnetworks.data = 1.5\n")), @"
+    assert_snapshot!(errors(site("hosts = 3\nnetworks.data = 1.5\n")), @"
     `hosts` is a whole number
     spec/minimal.toml:1:9 expected a table
     help: write `[hosts.node-1]`
@@ -265,7 +265,7 @@ fn wrong_types() {
     spec/minimal.toml:2:17 expected a table
     help: write `[networks.data]`
     ");
-    assert_snapshot!(mistakes(file("spec/images.toml", "images = true")), @"
+    assert_snapshot!(errors(file("spec/images.toml", "images = true")), @"
     `images` is a boolean
     spec/images.toml:1:10 expected a table
     help: write `[images]`
@@ -308,7 +308,7 @@ fn bad_values() {
     `\u{1b}[31m` is not a host name: `\u{1b}` is not allowed; write lower-case letters, digits and `-`, as in `node-1`
     spec/minimal.toml:4:8
     "#);
-    assert_snapshot!(mistakes(file("spec/images.toml", "[images]\nredis = \"redis:latest\"\n")), @"
+    assert_snapshot!(errors(file("spec/images.toml", "[images]\nredis = \"redis:latest\"\n")), @"
     `redis:latest` is not an image: `latest` can change at any time; write a version, as in `redis:7.2.5-alpine`
     spec/images.toml:2:9 `redis` of image redis
     ");
@@ -331,12 +331,12 @@ fn unknown_keys() {
     spec/minimal.toml:4:2
     help: did you mean `hosts`?
     ");
-    assert_snapshot!(mistakes(site("[images]\nredis = \"redis:7.2.5-alpine\"\n")), @"
+    assert_snapshot!(errors(site("[images]\nredis = \"redis:7.2.5-alpine\"\n")), @"
     `images` is not a key of a site
     spec/minimal.toml:1:2
     help: move it to `spec/images.toml`, which holds the images of all sites
     ");
-    assert_snapshot!(mistakes(file("spec/images.toml", NETWORKS)), @"
+    assert_snapshot!(errors(file("spec/images.toml", NETWORKS)), @"
     `networks` is not a key of the images file
     spec/images.toml:1:2
     help: move it to a site's file, such as `spec/minimal.toml`
@@ -435,22 +435,22 @@ MirrorRow { of : Some (\"quay.io\") , mirror : (\"m.lan/quay\" , 4 , 13) } ,
 
 #[test]
 fn bad_mirrors() {
-    let mirrors = |text: &str| mistakes(site(format!("[registry.mirrors]\n{text}\n")));
-    assert_snapshot!(mistakes(site("[registry]\nmirror = \"https://m.lan\"\n")), @"
+    let mirrors = |text: &str| errors(site(format!("[registry.mirrors]\n{text}\n")));
+    assert_snapshot!(errors(site("[registry]\nmirror = \"https://m.lan\"\n")), @"
     `https://m.lan` is not a mirror: leave out the part before the host, as in `registry.example.com/mirror`
     spec/minimal.toml:2:10 `mirror` of the registry
     ");
-    assert_snapshot!(mistakes(site("[registry]\nmiror = \"m.lan\"\n")), @"
+    assert_snapshot!(errors(site("[registry]\nmiror = \"m.lan\"\n")), @"
     `miror` is not a key of the registry
     spec/minimal.toml:2:1
     help: did you mean `mirror`?
     ");
-    assert_snapshot!(mistakes(site("[registry]\nmirror = { \"docker.io\" = \"m.lan\" }\n")), @r#"
+    assert_snapshot!(errors(site("[registry]\nmirror = { \"docker.io\" = \"m.lan\" }\n")), @r#"
     `mirror` of the registry is a table
     spec/minimal.toml:2:10 expected a string
     help: write `mirror = "registry.example.com/mirror"`
     "#);
-    assert_snapshot!(mistakes(site("registry = \"m.lan\"\n")), @"
+    assert_snapshot!(errors(site("registry = \"m.lan\"\n")), @"
     `registry` is a string
     spec/minimal.toml:1:12 expected a table
     help: write `[registry]`
@@ -471,7 +471,7 @@ fn bad_mirrors() {
     spec/minimal.toml:4:13 expected a string
     help: write `"ghcr.io" = "registry.example.com/mirror"`
     "#);
-    assert_snapshot!(mistakes(file("spec/images.toml", "[registry]\nmirror = \"m.lan\"\n")), @"
+    assert_snapshot!(errors(file("spec/images.toml", "[registry]\nmirror = \"m.lan\"\n")), @"
     `registry` is not a key of the images file
     spec/images.toml:1:2
     help: move it to a site's file, such as `spec/minimal.toml`
@@ -501,21 +501,21 @@ fn files_of_rules_are_embedded_as_they_are() {
 #[test]
 fn files_of_rules_are_found_by_their_usual_names() {
     for (path, expected) in [
-        ("spec/minimal.toml", Role::Data),
-        ("spec/minimal.rs", Role::Other),
-        ("spec/shop/minimal.toml", Role::Other),
-        ("spec/rules/team.yml", Role::Data),
-        ("spec/rules/team2.YML", Role::Data),
-        ("spec/rules/team.yaml", Role::Data),
-        ("spec/rules/alert.rules", Role::Data),
-        ("spec/rules/shop/alerts.yml", Role::Data),
-        ("spec/rules/team.yml.bak", Role::PassedOver),
-        ("spec/rules/alerts", Role::PassedOver),
-        ("spec/._minimal.toml", Role::Other),
-        ("spec/.#minimal.toml", Role::Other),
-        ("spec/rules/team.yml~", Role::Other),
-        ("spec/rules/README.md", Role::Other),
-        ("spec/rules/.team.yml.swp", Role::Other),
+        ("spec/minimal.toml", FileRole::Data),
+        ("spec/minimal.rs", FileRole::Other),
+        ("spec/shop/minimal.toml", FileRole::Other),
+        ("spec/rules/team.yml", FileRole::Data),
+        ("spec/rules/team2.YML", FileRole::Data),
+        ("spec/rules/team.yaml", FileRole::Data),
+        ("spec/rules/alert.rules", FileRole::Data),
+        ("spec/rules/shop/alerts.yml", FileRole::Data),
+        ("spec/rules/team.yml.bak", FileRole::Ignored),
+        ("spec/rules/alerts", FileRole::Ignored),
+        ("spec/._minimal.toml", FileRole::Other),
+        ("spec/.#minimal.toml", FileRole::Other),
+        ("spec/rules/team.yml~", FileRole::Other),
+        ("spec/rules/README.md", FileRole::Other),
+        ("spec/rules/.team.yml.swp", FileRole::Other),
     ] {
         assert_eq!(role(path), expected, "{path}");
     }
@@ -523,12 +523,12 @@ fn files_of_rules_are_found_by_their_usual_names() {
 
 #[test]
 fn bad_files_of_rules() {
-    assert_snapshot!(mistakes(file("spec/rules/team.yml", b"a: \xff\n")), @"
+    assert_snapshot!(errors(file("spec/rules/team.yml", b"a: \xff\n")), @"
     `spec/rules/team.yml` is not UTF-8
     spec/rules/team.yml:1:4 the byte 0xff is not valid here
     help: save the file as UTF-8
     ");
-    assert_snapshot!(mistakes(file("spec/rules/team.yml", vec![b'a'; MAX_BYTES + 1])), @"
+    assert_snapshot!(errors(file("spec/rules/team.yml", vec![b'a'; MAX_BYTES + 1])), @"
     `spec/rules/team.yml` has more than 1048576 bytes
     spec/rules/team.yml:1:1
     help: split the file, or move other content out of `spec/`
@@ -567,7 +567,7 @@ fn broken_form() {
     help: delete one of them
     ");
     // A host that was pasted again is one mistake, and not one for each of its lines.
-    assert_snapshot!(mistakes(site(format!("{NETWORKS}{HOST}{HOST}"))), @"
+    assert_snapshot!(errors(site(format!("{NETWORKS}{HOST}{HOST}"))), @"
     `[hosts.node-1]` is defined twice
     spec/minimal.toml:9:8 again
     see spec/minimal.toml:4:1 first here
@@ -586,7 +586,7 @@ fn broken_form() {
     invalid basic string, expected `"`
     spec/minimal.toml:7:16
     "#);
-    assert_snapshot!(mistakes(site(&HOST[..HOST.find("10.0").unwrap()])), @"
+    assert_snapshot!(errors(site(&HOST[..HOST.find("10.0").unwrap()])), @"
     unclosed inline table, expected `}`
     spec/minimal.toml:2:23
     ");
@@ -716,7 +716,7 @@ fn a_site_gets_the_python_packages_of_the_team() {
         (crate::REQUIREMENTS, "patroni==4.1.6"),
         ("spec/site.toml", ""),
     ];
-    assert_eq!(crate::role(crate::REQUIREMENTS), crate::Role::Data);
+    assert_eq!(crate::role(crate::REQUIREMENTS), crate::FileRole::Data);
     let files = files.map(|(path, text)| crate::File {
         path: path.to_owned(),
         bytes: text.into(),

@@ -3,7 +3,7 @@
 
 use alloc::format;
 
-use crate::error::at_most;
+use crate::error::check_max_length;
 use crate::{LiteralError, literal};
 
 /// The longest name, in characters. This is our own limit, since operating systems have none; real names are much
@@ -62,5 +62,5 @@ fn check_env_name(text: &str) -> Result<(), LiteralError> {
     if text.starts_with(['.', '-']) {
         return refuse("it begins with `.` or `-`; write a letter or `_` there, as in `PG_DSN`");
     }
-    at_most(ENV_NAME_MAX, "it", text).or_else(|why| refuse(&why))
+    check_max_length(ENV_NAME_MAX, "it", text).or_else(|why| refuse(&why))
 }

@@ -50,13 +50,13 @@ impl fmt::Display for LiteralError {
 
 impl core::error::Error for LiteralError {}
 
-/// Refuses a text with more than `most` characters. The reason calls the text `what`.
-pub(crate) fn at_most(most: usize, what: &str, text: &str) -> Result<(), String> {
+/// Refuses a text with more than `max` characters. The reason calls the text `what`.
+pub(crate) fn check_max_length(max: usize, what: &str, text: &str) -> Result<(), String> {
     let length = text.len();
-    if length <= most {
+    if length <= max {
         return Ok(());
     }
     Err(format!(
-        "{what} has {length} characters, and at most {most} are allowed"
+        "{what} has {length} characters, and at most {max} are allowed"
     ))
 }

@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use core::fmt;
 use core::str::FromStr;
 
-use crate::error::at_most;
+use crate::error::check_max_length;
 use crate::{Literal, LiteralError, Port};
 
 /// The registry for images without one in their name.
@@ -185,7 +185,7 @@ fn check_repository(repository: &str) -> Result<(), String> {
             lower = lower.escape_debug()
         ));
     }
-    at_most(REPOSITORY_MAX, "its repository", repository)?;
+    check_max_length(REPOSITORY_MAX, "its repository", repository)?;
     let (registry, path) = split_registry(repository);
     if let Some(registry) = registry {
         check_registry(registry)?;
@@ -257,7 +257,7 @@ fn check_tag(tag: &str) -> Result<(), String> {
             tag.escape_debug(),
         ));
     }
-    at_most(TAG_MAX, "its tag", tag)
+    check_max_length(TAG_MAX, "its tag", tag)
 }
 
 fn check_digest(digest: &str) -> Result<(), String> {

@@ -3,7 +3,7 @@
 
 use alloc::format;
 
-use crate::error::at_most;
+use crate::error::check_max_length;
 use crate::{EnvName, LiteralError, literal};
 
 /// The longest label in RFC 1123, in characters.
@@ -96,7 +96,7 @@ fn check_secret_name(text: &str) -> Result<(), LiteralError> {
 
 fn check_domain_name(text: &str) -> Result<(), LiteralError> {
     let refuse = |why: &str| Err(LiteralError::not_a("a domain name", text, why));
-    at_most(DOMAIN_MAX, "it", text).or_else(|why| refuse(&why))?;
+    check_max_length(DOMAIN_MAX, "it", text).or_else(|why| refuse(&why))?;
     if text.ends_with('.') && text.len() > 1 {
         return refuse("leave out the final dot");
     }
@@ -134,5 +134,5 @@ fn check_label(text: &str, example: &str) -> Result<(), alloc::string::String> {
             "it begins or ends with `-`; write a letter or a digit there, as in `{example}`"
         ));
     }
-    at_most(LABEL_MAX, &format!("`{text}`"), text)
+    check_max_length(LABEL_MAX, &format!("`{text}`"), text)
 }

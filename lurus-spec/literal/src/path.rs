@@ -2,7 +2,7 @@
 
 use alloc::format;
 
-use crate::error::at_most;
+use crate::error::check_max_length;
 use crate::{LiteralError, literal};
 
 /// Linux's `PATH_MAX` without the final zero byte, in characters.
@@ -82,7 +82,7 @@ fn check_path(text: &str) -> Result<(), LiteralError> {
                 "`{segment}` is not allowed in it; write the path that is meant"
             ));
         }
-        at_most(SEGMENT_MAX, "a segment", segment).or_else(|why| refuse(&why))?;
+        check_max_length(SEGMENT_MAX, "a segment", segment).or_else(|why| refuse(&why))?;
     }
-    at_most(PATH_MAX, "it", text).or_else(|why| refuse(&why))
+    check_max_length(PATH_MAX, "it", text).or_else(|why| refuse(&why))
 }

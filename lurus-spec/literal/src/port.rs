@@ -80,10 +80,10 @@ impl From<u16> for Input<Port> {
     }
 }
 
-fn refuse(given: impl fmt::Display) -> LiteralError {
+fn refuse(input: impl fmt::Display) -> LiteralError {
     LiteralError::not_a(
         "a port",
-        &given.to_string(),
+        &input.to_string(),
         "a port is a number from 1 to 65535",
     )
 }

@@ -511,15 +511,15 @@ fn size() {
 
 #[test]
 fn arithmetic_of_sizes() {
-    let most = Size::of_bytes(u64::MAX);
+    let max = Size::of_bytes(u64::MAX);
     assert_eq!(Size::gib(1).checked_add(Size::gib(1)), Some(Size::gib(2)));
-    assert_eq!(most.checked_add(Size::of_bytes(1)), None);
-    assert_eq!(most.saturating_add(Size::of_bytes(1)), most);
+    assert_eq!(max.checked_add(Size::of_bytes(1)), None);
+    assert_eq!(max.saturating_add(Size::of_bytes(1)), max);
     assert_eq!(Size::gib(1).saturating_sub(Size::gib(2)), Size::of_bytes(0));
     assert_eq!(Size::mib(512).checked_mul(2), Some(Size::gib(1)));
-    assert_eq!(most.checked_mul(2), None);
-    assert_eq!(most.saturating_mul(2), most);
-    assert_eq!(Size::gib(u64::MAX), most);
+    assert_eq!(max.checked_mul(2), None);
+    assert_eq!(max.saturating_mul(2), max);
+    assert_eq!(Size::gib(u64::MAX), max);
 }
 
 #[test]
@@ -554,14 +554,14 @@ fn given() {
     }
     let name: Name = "redis".parse().unwrap();
     let owned = "redis".to_string();
-    for given in [
+    for input in [
         setter(name.clone()),
         setter(&name),
         setter("redis"),
         setter(&owned),
         setter(owned),
     ] {
-        assert_eq!(given.valid(), Some(&name));
+        assert_eq!(input.valid(), Some(&name));
     }
     assert_eq!(setter::<Port>(80).valid(), Some(&Port::constant(80)));
 
@@ -673,12 +673,12 @@ proptest! {
 
 #[test]
 fn a_rounded_size_is_short_and_enough() {
-    for (size, said) in [
+    for (size, expected) in [
         (Size::of_bytes(1), "1MiB"),
         (Size::mib(8396), "8396MiB"),
         (Size::mib(448_681), "439GiB"),
     ] {
-        assert_eq!(size.rounded().to_string(), said);
+        assert_eq!(size.rounded().to_string(), expected);
     }
 }
 

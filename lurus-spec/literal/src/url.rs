@@ -2,7 +2,7 @@
 
 use alloc::format;
 
-use crate::error::at_most;
+use crate::error::check_max_length;
 use crate::{LiteralError, literal};
 
 /// The longest URL, in characters, that every browser and proxy accepts.
@@ -44,5 +44,5 @@ fn check_url(text: &str) -> Result<(), LiteralError> {
             bad.escape_debug()
         ));
     }
-    at_most(URL_MAX, "it", text).or_else(|why| refuse(&why))
+    check_max_length(URL_MAX, "it", text).or_else(|why| refuse(&why))
 }

@@ -128,7 +128,7 @@ pub struct Diagnostic {
     /// What to write instead.
     pub help: Option<String>,
     /// Whether the lines at its places may have a password or a key. They are not printed, because the log of a build keeps them.
-    pub hides_lines: bool,
+    pub is_redacted: bool,
 }
 
 impl Diagnostic {
@@ -150,7 +150,7 @@ impl Diagnostic {
             labels: Vec::new(),
             notes: Vec::new(),
             help: None,
-            hides_lines: false,
+            is_redacted: false,
         }
     }
 
@@ -182,8 +182,8 @@ impl Diagnostic {
     }
 
     /// Names its places without printing the lines there, which may have a password or a key.
-    pub fn hiding_lines(mut self) -> Self {
-        self.hides_lines = true;
+    pub fn redacted(mut self) -> Self {
+        self.is_redacted = true;
         self
     }
 
@@ -207,7 +207,7 @@ impl Ord for Diagnostic {
                 labels,
                 notes,
                 help,
-                hides_lines,
+                is_redacted,
             } = finding;
             let place = finding.place();
             (
@@ -218,7 +218,7 @@ impl Ord for Diagnostic {
                 labels,
                 notes,
                 help,
-                hides_lines,
+                is_redacted,
             )
         }
         key(self).cmp(&key(other))

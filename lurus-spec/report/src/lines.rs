@@ -10,14 +10,18 @@ use super::Origin;
 pub struct Lines<'a> {
     path: &'a str,
     text: &'a str,
-    begins: Vec<usize>,
+    line_starts: Vec<usize>,
 }
 
 impl<'a> Lines<'a> {
     /// The lines of a file. Its path must start from the root of the workspace.
     pub fn of(path: &'a str, text: &'a str) -> Self {
-        let begins = begins(text);
-        Self { path, text, begins }
+        let begins = line_starts(text);
+        Self {
+            path,
+            text,
+            line_starts: begins,
+        }
     }
 
     /// The path of the file.
@@ -33,8 +37,8 @@ impl<'a> Lines<'a> {
     /// The place of a byte. For a position after the end of the text, the place of the end.
     pub fn origin(&self, byte: usize) -> Origin {
         let byte = self.text.floor_char_boundary(byte);
-        let line = self.begins.partition_point(|begin| *begin <= byte);
-        let column = self.text[self.begins[line - 1]..byte].chars().count() + 1;
+        let line = self.line_starts.partition_point(|begin| *begin <= byte);
+        let column = self.text[self.line_starts[line - 1]..byte].chars().count() + 1;
         let count = |number: usize| u32::try_from(number).unwrap_or(u32::MAX);
         Origin {
             file: self.path.to_owned().into(),
@@ -45,7 +49,7 @@ impl<'a> Lines<'a> {
 }
 
 /// The byte at which each line begins.
-pub(crate) fn begins(text: &str) -> Vec<usize> {
+pub(crate) fn line_starts(text: &str) -> Vec<usize> {
     let ends = text.bytes().enumerate().filter(|(_, byte)| *byte == b'\n');
     let others = ends.map(|(index, _)| index + 1);
     std::iter::once(0).chain(others).collect()

@@ -36,7 +36,7 @@ pub enum Style {
 }
 
 /// Two labels in one file that are at most this many lines apart are shown in one excerpt.
-const NEAR: u32 = 3;
+const MAX_LABEL_DISTANCE: u32 = 3;
 
 /// The longest line that is shown, in bytes. Longer lines were not written by hand.
 const MAX_LINE: usize = 10_000;
@@ -53,7 +53,7 @@ pub fn render_one(finding: &Diagnostic, sources: &mut Sources<'_>, style: Style)
     }
     let mut group = Group::with_title(title);
     for piece in pieces(&finding.labels) {
-        group = group.elements(match finding.hides_lines {
+        group = group.elements(match finding.is_redacted {
             true => bare(&piece),
             false => draw(&piece, sources),
         });
@@ -83,7 +83,7 @@ fn pieces(labels: &[Label]) -> Vec<Vec<&Label>> {
     for label in order {
         let near = |other: &&Label| {
             other.origin.file == label.origin.file
-                && other.origin.line.abs_diff(label.origin.line) <= NEAR
+                && other.origin.line.abs_diff(label.origin.line) <= MAX_LABEL_DISTANCE
         };
         match pieces.iter_mut().find(|piece| piece.iter().any(near)) {
             Some(piece) => piece.push(label),
@@ -95,10 +95,10 @@ fn pieces(labels: &[Label]) -> Vec<Vec<&Label>> {
 
 /// Prints one group as source lines with underlines, or as places only if the source is missing.
 fn draw<'a>(labels: &[&'a Label], sources: &mut Sources<'_>) -> Vec<Element<'a>> {
-    drawn(labels, sources).map_or_else(|| bare(labels), |snippet| vec![snippet.into()])
+    to_snippet(labels, sources).map_or_else(|| bare(labels), |snippet| vec![snippet.into()])
 }
 
-fn drawn<'a>(
+fn to_snippet<'a>(
     labels: &[&'a Label],
     sources: &mut Sources<'_>,
 ) -> Option<Snippet<'a, Annotation<'a>>> {
@@ -169,8 +169,8 @@ pub fn underline(line: &str, origin: &Origin) -> Range<usize> {
     } else {
         rust_token(rest)
     };
-    let least = rest.chars().next().map_or(0, char::len_utf8);
-    start..start + length.max(least)
+    let min = rest.chars().next().map_or(0, char::len_utf8);
+    start..start + length.max(min)
 }
 
 /// The length of the Rust token at the start of `text`: a path (`Patroni::new`), a macro's name with its `!`, a

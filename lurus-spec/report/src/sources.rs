@@ -6,17 +6,17 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use super::lines::begins;
+use super::lines::line_starts;
 
 /// The source texts for the findings of a report.
 pub struct Sources<'a> {
-    ask: &'a dyn Fn(&str) -> Option<String>,
+    load: &'a dyn Fn(&str) -> Option<String>,
     known: BTreeMap<String, Option<Text>>,
 }
 
 struct Text {
     text: String,
-    begins: Vec<usize>,
+    line_starts: Vec<usize>,
 }
 
 /// A line of a source text.
@@ -29,10 +29,10 @@ pub struct Line<'s> {
 }
 
 impl<'a> Sources<'a> {
-    /// Sources that are loaded with `ask` when they are needed. It must return `None` for a file that cannot be read.
+    /// Sources that are loaded with `load` when they are needed. It must return `None` for a file that cannot be read.
     pub fn new(ask: &'a dyn Fn(&str) -> Option<String>) -> Self {
         Self {
-            ask,
+            load: ask,
             known: BTreeMap::new(),
         }
     }
@@ -41,8 +41,8 @@ impl<'a> Sources<'a> {
     /// lines.
     pub fn lines(&mut self, file: &str, first: u32, last: u32) -> Option<Vec<Line<'_>>> {
         if !self.known.contains_key(file) {
-            let text = (self.ask)(file).map(|text| Text {
-                begins: begins(&text),
+            let text = (self.load)(file).map(|text| Text {
+                line_starts: line_starts(&text),
                 text,
             });
             self.known.insert(file.to_owned(), text);
@@ -63,8 +63,8 @@ impl fmt::Debug for Sources<'_> {
 impl Text {
     fn line(&self, number: u32) -> Option<Line<'_>> {
         let index = usize::try_from(number).ok()?.checked_sub(1)?;
-        let begin = *self.begins.get(index)?;
-        let next = self.begins.get(index + 1);
+        let begin = *self.line_starts.get(index)?;
+        let next = self.line_starts.get(index + 1);
         let end = next.map_or(self.text.len(), |next| next - 1);
         let line = &self.text[begin..end];
         Some(Line {
@@ -95,9 +95,9 @@ mod tests {
 
     #[test]
     fn a_file_is_asked_for_once() {
-        let asked = Cell::new(0);
+        let calls = Cell::new(0);
         let ask = |file: &str| {
-            asked.set(asked.get() + 1);
+            calls.set(calls.get() + 1);
             (file == "there").then(String::new)
         };
         let mut sources = Sources::new(&ask);
@@ -105,6 +105,6 @@ mod tests {
             assert!(sources.lines("there", 1, 1).is_some());
             assert!(sources.lines("gone", 1, 1).is_none());
         }
-        assert_eq!(asked.get(), 2);
+        assert_eq!(calls.get(), 2);
     }
 }

@@ -3,20 +3,20 @@
 //! In: the mistyped word and the known words. Out: the nearest known word, if it is close enough for a suggestion.
 
 /// More wrong letters than these make another word, however long it is.
-const MOST: usize = 5;
+const MAX_DISTANCE: usize = 5;
 
-/// The known word that `word` may have meant. At most a third of its letters (and at least one, and at most [`MOST`]) may be
+/// The known word that `word` may have meant. At most a third of its letters (and at least one, and at most [`MAX_DISTANCE`]) may be
 /// wrong, missing, added or swapped with a neighbour. If several words are equally near, the first one wins.
 pub fn nearest<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let (length, is_plain, counts) = (word.len(), word.is_ascii(), counted(word));
     let word = letters(word);
-    let mut allowed = (word.chars().count() / 3).clamp(1, MOST);
+    let mut allowed = (word.chars().count() / 3).clamp(1, MAX_DISTANCE);
     let mut best = None;
     for candidate in known {
         // Thousands of names are compared: their length and the letters in them rule out nearly all.
         let is_plain = is_plain && candidate.is_ascii();
         let is_as_long = candidate.len().abs_diff(length) <= allowed || !is_plain;
-        if !is_as_long || apart(&counts, &counted(candidate)) > allowed {
+        if !is_as_long || min_distance(&counts, &counted(candidate)) > allowed {
             continue;
         }
         let distance = strsim::osa_distance(&word, &letters(candidate));
@@ -51,7 +51,7 @@ fn counted(word: &str) -> [u8; 32] {
 
 /// The lowest possible distance between two words with these letter counts. Each step removes a letter, adds one, or
 /// does both.
-fn apart(a: &[u8; 32], b: &[u8; 32]) -> usize {
+fn min_distance(a: &[u8; 32], b: &[u8; 32]) -> usize {
     let more = |a: &[u8; 32], b: &[u8; 32]| -> usize {
         let pairs = a.iter().zip(b);
         pairs.map(|(a, b)| usize::from(a.saturating_sub(*b))).sum()

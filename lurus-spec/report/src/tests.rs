@@ -34,7 +34,7 @@ fn source(file: &str) -> Option<String> {
     }
 }
 
-fn drawn(finding: Diagnostic) -> String {
+fn rendered(finding: Diagnostic) -> String {
     render(&finding.into(), &source, Style::Plain)
 }
 
@@ -47,7 +47,7 @@ fn loss() -> Diagnostic {
 
 #[test]
 fn a_finding_underlines_its_place() {
-    assert_snapshot!(drawn(loss()), @"
+    assert_snapshot!(rendered(loss()), @"
     error[L0204]: losing host node-2 stops redis
      --> spec/minimal.rs:4:10
       |
@@ -60,7 +60,7 @@ fn a_finding_underlines_its_place() {
 
 #[test]
 fn a_line_with_a_secret_is_not_printed() {
-    assert_snapshot!(drawn(loss().hiding_lines()), @"
+    assert_snapshot!(rendered(loss().redacted()), @"
     error[L0204]: losing host node-2 stops redis
     --> spec/minimal.rs:4:10
      = note: redis-2 and its replica redis-5 are both on node-2
@@ -78,7 +78,7 @@ fn two_places_far_apart_in_one_file() {
         .note("of 3 hosts, losing node-1 or node-3 is survived")
         .note("gateway needs redis\nbilling needs redis")
         .help("put the replica on node-1 or node-3");
-    assert_snapshot!(drawn(finding), @"
+    assert_snapshot!(rendered(finding), @"
     error[L0204]: losing host node-2 stops redis
       --> spec/minimal.rs:4:10
        |
@@ -101,7 +101,7 @@ fn two_places_far_apart_in_one_file() {
 #[test]
 fn two_places_near_each_other() {
     let finding = loss().secondary(Origin::at("spec/minimal.rs", 2, 5), "of this component");
-    assert_snapshot!(drawn(finding), @r#"
+    assert_snapshot!(rendered(finding), @r#"
     error[L0204]: losing host node-2 stops redis
      --> spec/minimal.rs:4:10
       |
@@ -123,7 +123,7 @@ fn two_files() {
     )
     .secondary(Origin::at("spec/minimal.rs", 5, 10), "")
     .primary(Origin::at("spec/minimal.toml", 3, 10), "16 GiB");
-    assert_snapshot!(drawn(finding), @r#"
+    assert_snapshot!(rendered(finding), @r#"
     warning[L0301]: node-1 has less memory than its containers may use
      --> spec/minimal.toml:3:10
       |
@@ -149,7 +149,7 @@ fn missing_sources_lose_no_word() {
         )
         .secondary(Origin::at("spec/minimal.rs", 2, 5), "of this component")
         .help("put the replica on node-1");
-    assert_snapshot!(drawn(finding), @r#"
+    assert_snapshot!(rendered(finding), @r#"
     error[L0204]: losing host node-2 stops redis
      --> spec/gone.rs:4:10
       = note: both are on node-2
@@ -168,7 +168,7 @@ fn missing_sources_lose_no_word() {
 
 #[test]
 fn no_place_and_no_code() {
-    assert_snapshot!(drawn(Diagnostic::error(None, "the description has no cluster").help("add one")), @"
+    assert_snapshot!(rendered(Diagnostic::error(None, "the description has no cluster").help("add one")), @"
     error: the description has no cluster
      |
      = help: add one
@@ -179,7 +179,7 @@ fn no_place_and_no_code() {
 fn tab_and_wide_characters_before_the_column() {
     let finding = Diagnostic::error(Code::new("L0204"), "no such host")
         .primary(Origin::at("spec/tab.rs", 1, 16), "here");
-    assert_snapshot!(drawn(finding), @r#"
+    assert_snapshot!(rendered(finding), @r#"
     error[L0204]: no such host
      --> spec/tab.rs:1:16
       |
@@ -194,7 +194,7 @@ fn tab_and_wide_characters_before_the_column() {
 fn windows_line_ends_are_not_drawn() {
     let finding =
         Diagnostic::error(None, "too small").primary(Origin::at("spec/crlf.toml", 2, 10), "1 byte");
-    assert_snapshot!(drawn(finding), @r#"
+    assert_snapshot!(rendered(finding), @r#"
     error: too small
      --> spec/crlf.toml:2:10
       |
@@ -227,7 +227,7 @@ fn control_characters_do_not_reach_the_terminal() {
         )
         .note("bad \u{1b}[31mnote")
         .help("bad \u{1b}[31mhelp");
-    let text = drawn(finding);
+    let text = rendered(finding);
     assert!(!text.contains('\u{1b}'), "{text:?}");
 }
 

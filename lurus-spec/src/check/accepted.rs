@@ -43,11 +43,11 @@ Only `cargo xtask check` reports this, and fails for it only with `--deny-warnin
 
 /// Removes the warnings that the description accepts from a report. Errors stay, with a label that they cannot be accepted.
 pub(crate) fn accept(cluster: &Cluster, found: Report) -> (Report, Vec<Acceptance>) {
-    if said(cluster).next().is_none() {
+    if acceptances(cluster).next().is_none() {
         return (found, Vec::new());
     }
-    let places = Places::of(cluster);
-    let mut all: Vec<(Option<&Name>, Acceptance)> = said(cluster)
+    let places = ComponentsByOrigin::of(cluster);
+    let mut all: Vec<(Option<&Name>, Acceptance)> = acceptances(cluster)
         .map(|(of, accepted)| {
             let accepted = accepted.clone();
             let warnings = Report::new();
@@ -94,20 +94,20 @@ pub(crate) fn accept(cluster: &Cluster, found: Report) -> (Report, Vec<Acceptanc
 }
 
 /// The rules that a description brings with it: those of its components, and those of the team.
-pub fn own_rules(cluster: &Cluster) -> Vec<&'static Rule> {
+pub fn custom_rules(cluster: &Cluster) -> Vec<&'static Rule> {
     let components = cluster.components.iter();
-    let own = components.flat_map(|component| component.rules());
-    own.chain(cluster.team_rules()).collect()
+    let rules = components.flat_map(|component| component.rules());
+    rules.chain(cluster.team_rules()).collect()
 }
 
 /// Each finding, with each component that it is about; `None` for the whole cluster.
 ///
 /// Unlike for acceptance, a neighbouring line does not count, so that the result does not depend on the order of the description.
-pub(crate) fn concerned<'a>(
+pub(crate) fn findings_by_component<'a>(
     cluster: &'a Cluster,
     found: &'a Report,
 ) -> Vec<(Option<&'a Name>, &'a Diagnostic)> {
-    let places = Places::of(cluster);
+    let places = ComponentsByOrigin::of(cluster);
     let mut all = Vec::new();
     for finding in found {
         let names = cluster.components.iter().map(|one| &one.meta().name.value);
@@ -126,7 +126,7 @@ pub(crate) fn concerned<'a>(
 }
 
 /// Everything that a component or the cluster accepts.
-fn said(cluster: &Cluster) -> impl Iterator<Item = (Option<&Name>, &Accepted)> {
+fn acceptances(cluster: &Cluster) -> impl Iterator<Item = (Option<&Name>, &Accepted)> {
     let of_components = cluster.components.iter().flat_map(|component| {
         let meta = component.meta();
         let accepted = meta.accepted.iter();
@@ -137,16 +137,16 @@ fn said(cluster: &Cluster) -> impl Iterator<Item = (Option<&Name>, &Accepted)> {
 }
 
 /// The components that are described at each place.
-struct Places<'a>(BTreeMap<Origin, BTreeSet<&'a Name>>);
+struct ComponentsByOrigin<'a>(BTreeMap<Origin, BTreeSet<&'a Name>>);
 
-impl<'a> Places<'a> {
+impl<'a> ComponentsByOrigin<'a> {
     fn of(cluster: &'a Cluster) -> Self {
         let mut places: BTreeMap<Origin, BTreeSet<&Name>> = BTreeMap::new();
         for component in &cluster.components {
             let name = &component.meta().name;
             let settings = component.settings().into_iter();
-            let said = settings.map(|set| set.origin);
-            for place in said.chain([name.origin.clone()]) {
+            let origins = settings.map(|set| set.origin);
+            for place in origins.chain([name.origin.clone()]) {
                 places.entry(place).or_default().insert(&name.value);
             }
         }
@@ -197,9 +197,9 @@ fn is_named(name: &Name, text: &str) -> bool {
 }
 
 fn known(view: &View<'_>, report: &mut Report) {
-    let rules = all_rules().into_iter().chain(own_rules(view.cluster));
+    let rules = all_rules().into_iter().chain(custom_rules(view.cluster));
     let codes: BTreeSet<&str> = rules.map(|rule| rule.code).collect();
-    for (of, accepted) in said(view.cluster) {
+    for (of, accepted) in acceptances(view.cluster) {
         let (code, origin) = (&accepted.code, &accepted.origin);
         if !codes.contains(code.as_str()) {
             let otherwise = "write the code that the warning shows in brackets, such as `L0511`";
@@ -211,10 +211,10 @@ fn known(view: &View<'_>, report: &mut Report) {
             );
         }
         if accepted.reason.trim().is_empty() {
-            let whose = of.map_or("the cluster".to_owned(), |name| format!("`{name}`"));
+            let subject = of.map_or("the cluster".to_owned(), |name| format!("`{name}`"));
             report.push(
                 KNOWN
-                    .error(format!("{whose} accepts {code} without a reason"))
+                    .error(format!("{subject} accepts {code} without a reason"))
                     .primary(origin.clone(), "the reason is empty")
                     .help("write in a few words why the warning is acceptable"),
             );

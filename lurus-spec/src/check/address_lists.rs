@@ -1,7 +1,8 @@
 //! Finds the clients that expect one address of a component, and get a list.
 
 use crate::component::{
-    Component, Declaration, Declarations, EndpointRef, Entrance, Need, Reach, Way, name_of,
+    Component, Declaration, Declarations, EndpointRef, EntryPoint, Need, ProxyChoice, Reach,
+    name_of,
 };
 use crate::model::HostRef;
 
@@ -9,9 +10,9 @@ use crate::model::HostRef;
 pub(crate) struct UnexpectedList<'a> {
     pub(crate) need: &'a Need,
     /// The group whose addresses it gets.
-    pub(super) entrance: Entrance<'a>,
+    pub(super) entry_point: EntryPoint<'a>,
     pub(super) unserved: Vec<HostRef>,
-    pub(super) nearest: Entrance<'a>,
+    pub(super) nearest: EntryPoint<'a>,
 }
 
 /// The lists that one component gets.
@@ -23,13 +24,14 @@ pub(crate) fn unexpected_lists<'a>(
         return Vec::new();
     };
     let lists = declaration.needs.iter().filter_map(|need| {
-        let way = Way::of(declarations, declaration.group(&need.group), &need.endpoint)?;
-        let is_list = way.is_list();
-        let Way::Distant {
-            entrance,
+        let connection_path =
+            ProxyChoice::of(declarations, declaration.group(&need.group), &need.endpoint)?;
+        let is_list = connection_path.is_list();
+        let ProxyChoice::Remote {
+            entry_point,
             unserved,
             nearest,
-        } = way
+        } = connection_path
         else {
             return None;
         };
@@ -37,7 +39,7 @@ pub(crate) fn unexpected_lists<'a>(
             is_list && expects_one(declarations, client, declaration, &need.endpoint);
         is_unexpected.then(|| UnexpectedList {
             need,
-            entrance,
+            entry_point,
             unserved: Vec::from_iter(unserved),
             nearest,
         })
@@ -54,14 +56,14 @@ fn expects_one(
     wanted: &EndpointRef,
 ) -> bool {
     let mut values = client.values();
-    values.retain(|value| value.endpoints().any(|own| own == wanted));
+    values.retain(|value| value.endpoints().any(|endpoint| endpoint == wanted));
     if !values.is_empty() {
         let mut addresses = values.iter().flat_map(|value| value.leads_to());
-        return addresses.any(|own| own == wanted);
+        return addresses.any(|endpoint| endpoint == wanted);
     }
     let has_routes = !client.http_role().sites.is_empty();
     let mut endpoints = declaration.endpoints.iter();
-    let balances = endpoints.any(|own| own.passes_on() == Some(wanted));
+    let balances = endpoints.any(|endpoint| endpoint.passes_on() == Some(wanted));
     is_proxied(declarations, wanted) && !has_routes && !balances
 }
 

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::check::{SHOWN, smaller, sum};
+use crate::check::{MAX_LISTED, smaller, sum};
 use crate::component::{Check, Group, Rule, Site, View, at_each, declaration_of, ticked};
 use crate::literal::{DiskKind, HostName, Name, Size};
 use crate::localization::listed;
@@ -57,7 +57,7 @@ If it is neither, or if you do not know, place one of them on other hosts."#,
 };
 
 /// The number of a group's members whose limits were set at one place, and the sum of these limits.
-type Share = (u64, Size);
+type LimitGroup = (u64, Size);
 
 /// The memory of a task that waits for its turn.
 const WAITING: Size = Size::mib(32);
@@ -66,7 +66,7 @@ const WAITING: Size = Size::mib(32);
 fn waiting_groups(view: &View<'_>) -> BTreeMap<HostRef, BTreeSet<Name>> {
     let mut waiting: BTreeMap<HostRef, BTreeSet<Name>> = BTreeMap::new();
     for (component, declaration) in &view.declared {
-        for names in component.takes_turns(&view.site) {
+        for names in component.exclusive_groups(&view.site) {
             let mut hosts: BTreeMap<HostRef, BTreeMap<&Name, Size>> = BTreeMap::new();
             let groups = declaration.groups.iter();
             for group in groups.filter(|group| names.contains(&group.name)) {
@@ -94,13 +94,13 @@ pub(crate) fn lacks_only_memory(report: &Report) -> bool {
     report.iter().filter(is_memory).count() == report.errors()
 }
 
-type Shares<'g> = BTreeMap<(&'g Name, &'g Origin), Share>;
+type LimitGroups<'g> = BTreeMap<(&'g Name, &'g Origin), LimitGroup>;
 
 fn shares_by_host<'g>(
     groups: impl Iterator<Item = &'g Group>,
     waiting: &BTreeMap<HostRef, BTreeSet<Name>>,
-) -> BTreeMap<HostRef, Shares<'g>> {
-    let mut hosts: BTreeMap<HostRef, Shares<'g>> = BTreeMap::new();
+) -> BTreeMap<HostRef, LimitGroups<'g>> {
+    let mut hosts: BTreeMap<HostRef, LimitGroups<'g>> = BTreeMap::new();
     for group in groups {
         for member in &group.members {
             let shares = hosts.entry(member.host).or_default();
@@ -119,13 +119,13 @@ fn shares_by_host<'g>(
     hosts
 }
 
-fn total(shares: &Shares<'_>) -> Size {
+fn total(shares: &LimitGroups<'_>) -> Size {
     sum(shares.values().map(|(_, memory)| *memory))
 }
 
 fn memory(view: &View<'_>, report: &mut Report) {
     let waiting = waiting_groups(view);
-    let mut growth = Growth {
+    let mut growth = LimitScaling {
         view,
         waiting: &waiting,
         limits: BTreeMap::new(),
@@ -142,14 +142,14 @@ fn memory(view: &View<'_>, report: &mut Report) {
 }
 
 /// The limits on larger hosts. A component with a share of its host takes a part of whatever is added.
-struct Growth<'v> {
+struct LimitScaling<'v> {
     view: &'v View<'v>,
     waiting: &'v BTreeMap<HostRef, BTreeSet<Name>>,
     /// By the memory that is added to every host.
     limits: BTreeMap<Size, BTreeMap<HostRef, Size>>,
 }
 
-impl Growth<'_> {
+impl LimitScaling<'_> {
     /// The memory with which a host passes, and its limits then. `None` if the shares take all that is added.
     fn enough(&mut self, handle: HostRef, host: &Host, mut limits: Size) -> Option<(Size, Size)> {
         const ROUNDS: usize = 32;
@@ -181,10 +181,13 @@ impl Growth<'_> {
             };
             let components = view.declared.iter();
             let declared = Vec::from_iter(components.map(|(one, _)| declaration_of(*one, &site)));
-            let hosts = shares_by_host(declared.iter().flat_map(|own| &own.groups), waiting);
+            let hosts = shares_by_host(
+                declared.iter().flat_map(|declaration| &declaration.groups),
+                waiting,
+            );
             hosts
                 .iter()
-                .map(|(host, own)| (*host, total(own)))
+                .map(|(host, declaration)| (*host, total(declaration)))
                 .collect()
         })
     }
@@ -208,7 +211,7 @@ fn slow_disk(view: &View<'_>, report: &mut Report) {
             "`{}` needs fast fsync, but has a slow disk on {names}",
             group.name
         ));
-        let disks = slow.into_iter().take(SHOWN);
+        let disks = slow.into_iter().take(MAX_LISTED);
         let here = format!("`{}` is placed here", group.name);
         report.push(
             at_each(finding, disks.map(|(_, disk, why)| (disk, why.to_owned())))
@@ -240,7 +243,7 @@ fn shared_disk(view: &View<'_>, report: &mut Report) {
             "{} share a disk of undeclared kind, on {names}",
             ticked(groups)
         ));
-        let disks = hosts.into_iter().take(SHOWN).map(|host| {
+        let disks = hosts.into_iter().take(MAX_LISTED).map(|host| {
             let text = format!("the disk of {} has no `disk_kind`", host.name);
             (&host.disk_origin, text)
         });
@@ -261,20 +264,20 @@ fn slowness(disk: DiskKind) -> Option<&'static str> {
     }
 }
 
-fn finding(host: &Host, shares: Shares<'_>, enough: Option<(Size, Size)>) -> Diagnostic {
+fn finding(host: &Host, shares: LimitGroups<'_>, enough: Option<(Size, Size)>) -> Diagnostic {
     let (limits, system) = (total(&shares), host.system_memory());
-    let lacking = match enough {
+    let missing = match enough {
         Some((memory, grown)) if grown > limits => memory,
         Some(_) | None => limits.saturating_add(system),
     };
-    let lacking = lacking.saturating_sub(host.memory);
+    let missing = missing.saturating_sub(host.memory);
     let larger =
         enough.map_or_default(|(memory, _)| format!("give {} a `memory` of {memory}, ", host.name));
     let finding = MEMORY
         .error(format!(
             "{} needs {} more memory",
             host.name,
-            lacking.rounded()
+            missing.rounded()
         ))
         .primary(
             host.memory_origin.clone(),
@@ -284,7 +287,7 @@ fn finding(host: &Host, shares: Shares<'_>, enough: Option<(Size, Size)>) -> Dia
     let mut largest: Vec<_> = shares.into_iter().collect();
     // The order of names decides between equal shares.
     largest.sort_by_key(|(_, (_, memory))| std::cmp::Reverse(*memory));
-    let largest = largest.into_iter().take(SHOWN);
+    let largest = largest.into_iter().take(MAX_LISTED);
     let limited = largest.map(|((group, origin), (members, memory))| {
         let memory = memory.in_whole_mib();
         let text = match members {

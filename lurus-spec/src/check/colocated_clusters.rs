@@ -16,7 +16,7 @@ use crate::targets::hosts::Hosts;
 
 use super::accept;
 
-pub(super) const APART: Rule = Rule {
+pub(super) const ISOLATION: Rule = Rule {
     code: "L0115",
     ensures: "Ensure two clusters do not run on the same machines.",
     explain: r#"Each cluster sets up its hosts as if it were alone there. Both write `/etc/nftables.conf`, the second file
@@ -35,11 +35,11 @@ networks. Accept the warning in these cases:
 
     cluster.accept("L0115", "each site is a network of its own")"#,
     source: "nft(8): a packet is dropped if any base chain of a hook drops it",
-    check: Check::Beside(apart),
+    check: Check::Beside(check_isolation),
 };
 
 /// Runs the rules that compare a cluster with those before it. Returns the findings, and those that the cluster accepts.
-pub fn check_beside(cluster: &Cluster, before: &[Cluster]) -> (Report, Vec<Acceptance>) {
+pub fn check_against_earlier(cluster: &Cluster, before: &[Cluster]) -> (Report, Vec<Acceptance>) {
     let mut report = Report::default();
     for rule in super::all_rules() {
         if let Check::Beside(check) = rule.check {
@@ -50,16 +50,16 @@ pub fn check_beside(cluster: &Cluster, before: &[Cluster]) -> (Report, Vec<Accep
 }
 
 /// What answers at an address.
-struct Holder<'a> {
+struct AddressOwner<'a> {
     name: &'a str,
     /// Its host; `None` for a virtual address.
     host: Option<&'a Host>,
     origin: &'a Origin,
 }
 
-impl Holder<'_> {
+impl AddressOwner<'_> {
     /// `node-1 of `shop`` or `` `vip` of `shop` ``.
-    fn shown(&self, cluster: &Name) -> String {
+    fn label(&self, cluster: &Name) -> String {
         match self.host {
             Some(host) => format!("{} of `{cluster}`", host.name),
             None => format!("`{}` of `{cluster}`", self.name),
@@ -68,7 +68,7 @@ impl Holder<'_> {
 }
 
 /// The addresses that a cluster takes on plain hosts: those of the hosts on which it has components, and those that move between them.
-fn used(cluster: &Cluster) -> BTreeMap<Ip, Holder<'_>> {
+fn used(cluster: &Cluster) -> BTreeMap<Ip, AddressOwner<'_>> {
     let components = cluster.components_on(Some(&Hosts));
     let names = components
         .iter()
@@ -80,7 +80,7 @@ fn used(cluster: &Cluster) -> BTreeMap<Ip, Holder<'_>> {
         let addresses = host.addresses.iter().map(|at| (at.ip, &at.origin));
         let public = host.public.iter().map(|set| (set.value, &set.origin));
         addresses.chain(public).map(move |(ip, origin)| {
-            let holder = Holder {
+            let holder = AddressOwner {
                 name: host.name.as_str(),
                 host: Some(host),
                 origin,
@@ -94,7 +94,7 @@ fn used(cluster: &Cluster) -> BTreeMap<Ip, Holder<'_>> {
         .collect()
 }
 
-fn virtual_addresses(cluster: &Cluster) -> Vec<(Ip, Holder<'_>)> {
+fn virtual_addresses(cluster: &Cluster) -> Vec<(Ip, AddressOwner<'_>)> {
     let holds = |component: &&dyn Component| {
         component.platform_service() == Some(PlatformService::VirtualAddress)
     };
@@ -110,7 +110,7 @@ fn virtual_addresses(cluster: &Cluster) -> Vec<(Ip, Holder<'_>)> {
         let Setting { value, origin } = &component.meta().name;
         let addresses = declaration.floating.iter().map(|address| address.ip);
         addresses.map(move |ip| {
-            let holder = Holder {
+            let holder = AddressOwner {
                 name: value.as_str(),
                 host: None,
                 origin,
@@ -122,14 +122,14 @@ fn virtual_addresses(cluster: &Cluster) -> Vec<(Ip, Holder<'_>)> {
 }
 
 /// Whether the clusters may be meant for engines or for a Kubernetes that somebody else sets up, where they do not meet.
-fn may_be_apart(one: &Cluster, other: &Cluster) -> bool {
+fn may_be_isolated(one: &Cluster, other: &Cluster) -> bool {
     let mut shared = TARGETS.iter().filter(|target| target.moves_members());
     one.development
         || other.development
         || shared.any(|target| one.is_for(*target) && other.is_for(*target))
 }
 
-fn apart(cluster: &Cluster, before: &[Cluster], report: &mut Report) {
+fn check_isolation(cluster: &Cluster, before: &[Cluster], report: &mut Report) {
     if before.is_empty() {
         return;
     }
@@ -154,12 +154,15 @@ fn apart(cluster: &Cluster, before: &[Cluster], report: &mut Report) {
             continue;
         }
         // One copied file has many equal addresses. A virtual address is written elsewhere.
-        let is_virtual =
-            |one: &Holder<'_>, other: &Holder<'_>| one.host.is_none() || other.host.is_none();
+        let is_virtual = |one: &AddressOwner<'_>, other: &AddressOwner<'_>| {
+            one.host.is_none() || other.host.is_none()
+        };
         for wanted in [false, true] {
             let mut both = both.iter();
             let found = both.find(|(_, here, there)| is_virtual(here, there) == wanted);
-            report.extend(found.map(|(ip, here, there)| taken(cluster, other, *ip, here, there)));
+            report.extend(
+                found.map(|(ip, here, there)| address_conflict(cluster, other, *ip, here, there)),
+            );
         }
     }
 }
@@ -174,15 +177,15 @@ fn on_same_hosts(cluster: &Cluster, other: &Cluster, hosts: &BTreeSet<&HostName>
     let merge = format!(
         "add the components of `{second_name}` to `{first_name}`, or place them on other hosts"
     );
-    let (finding, help) = match may_be_apart(cluster, other) {
+    let (finding, help) = match may_be_isolated(cluster, other) {
         true => (
-            APART.warning(title),
+            ISOLATION.warning(title),
             format!(
                 "{merge}; if both run in a Kubernetes cluster whose hosts you set up yourself, accept this warning"
             ),
         ),
         false => (
-            APART.error(title),
+            ISOLATION.error(title),
             format!(
                 "{merge}; if `{second_name}` runs only on local Docker, write `.disposable()` after `Cluster::new(\"{second_name}\", …)`"
             ),
@@ -196,12 +199,12 @@ fn on_same_hosts(cluster: &Cluster, other: &Cluster, hosts: &BTreeSet<&HostName>
 }
 
 /// The finding about an address that two clusters take.
-fn taken(
+fn address_conflict(
     cluster: &Cluster,
     other: &Cluster,
     ip: Ip,
-    here: &Holder<'_>,
-    there: &Holder<'_>,
+    here: &AddressOwner<'_>,
+    there: &AddressOwner<'_>,
 ) -> Diagnostic {
     let (title, help, is_one) = match (here.host, there.host) {
         (Some(host), Some(same)) => (
@@ -215,15 +218,15 @@ fn taken(
             on_one_site(cluster, other),
         ),
     };
-    let finding = match is_one && !may_be_apart(cluster, other) {
-        true => APART.error(title).help(help),
-        false => APART.warning(title).help(format!(
+    let finding = match is_one && !may_be_isolated(cluster, other) {
+        true => ISOLATION.error(title).help(help),
+        false => ISOLATION.warning(title).help(format!(
             "{help}; if the sites are separate networks, accept this warning"
         )),
     };
     let (own, others) = (
-        here.shown(&cluster.name.value),
-        there.shown(&other.name.value),
+        here.label(&cluster.name.value),
+        there.label(&other.name.value),
     );
     match here.origin == there.origin {
         true => finding.primary(here.origin.clone(), format!("{own}, and {others}")),
@@ -254,7 +257,7 @@ mod tests {
     use crate::product::vip::Vip;
 
     /// A cluster on a site of one host, at the address that ends with this number.
-    fn alone(host: &'static str, last: u8) -> Cluster {
+    fn single_host_cluster(host: &'static str, last: u8) -> Cluster {
         let network = Network::new(checked("data"), checked("10.0.1.0/24"), checked("10.0.1.1"));
         let size = Size::mib(16_384);
         let machine = Host::new(checked(host), 4, size, size)
@@ -282,7 +285,7 @@ mod tests {
     }
 
     fn found(cluster: &Cluster, before: Cluster) -> Vec<String> {
-        let (report, _) = check_beside(cluster, &[before]);
+        let (report, _) = check_against_earlier(cluster, &[before]);
         let shown = |finding: &Diagnostic| format!("{:?}: {}", finding.severity, finding.title);
         report.iter().map(shown).collect()
     }
@@ -300,7 +303,7 @@ mod tests {
     /// Somebody copies the file of production, and forgets an address.
     #[test]
     fn a_site_for_development_has_addresses_of_its_own() {
-        let staging = |last| alone("staging", last).disposable();
+        let staging = |last| single_host_cluster("staging", last).disposable();
         let warned = "Warning: two sites have a host with the address 10.0.1.11";
         assert_eq!(found(&staging(11), on(&NODES)), [warned]);
         assert!(found(&staging(99), on(&NODES)).is_empty());
@@ -318,6 +321,9 @@ mod tests {
         );
         assert!(found(&second("10.0.1.101"), first()).is_empty());
         let warned = [format!("Warning: {title}")];
-        assert_eq!(found(&alone("elsewhere", 100), first()), warned);
+        assert_eq!(
+            found(&single_host_cluster("elsewhere", 100), first()),
+            warned
+        );
     }
 }

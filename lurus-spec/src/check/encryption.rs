@@ -78,8 +78,10 @@ fn refused(view: &View<'_>, report: &mut Report) {
     let clients = view.declared.iter();
     for (client, declaration) in clients.filter(|(_, own)| own.speaks == Speaks::Plain) {
         let name = &client.meta().name;
-        let mut said = view.cluster.without_tls.iter();
-        let said = said.find(|said| said.value == name.value).unwrap_or(name);
+        let mut declared = view.cluster.without_tls.iter();
+        let declared = declared
+            .find(|declared| declared.value == name.value)
+            .unwrap_or(name);
         let mut seen = BTreeSet::new();
         for need in &declaration.needs {
             let (name, store) = (&name.value, &need.endpoint.component);
@@ -90,9 +92,9 @@ fn refused(view: &View<'_>, report: &mut Report) {
                 .error(format!(
                     "`{name}` does not support TLS, but `{store}` requires it"
                 ))
-                .primary(said.origin.clone(), format!("`{name}` uses plaintext"))
+                .primary(declared.origin.clone(), format!("`{name}` uses plaintext"))
                 .secondary(need.origin.clone(), format!("it needs `{store}`"));
-            if let Some(state) = view.cluster.encryption_said(store) {
+            if let Some(state) = view.cluster.explicit_encryption(store) {
                 let label = format!("`{store}` rejects plaintext connections");
                 finding = finding.secondary(state.origin.clone(), label);
             }
@@ -106,7 +108,7 @@ fn serves(view: &View<'_>, report: &mut Report) {
     for (name, state) in &view.cluster.encryption_of {
         match described(view, name) {
             None => report.push(missing(&SERVES, name, &state.origin)),
-            Some(store) if view.cluster.speaks(store) != Speaks::Tls => report.push(
+            Some(store) if view.cluster.tls_support(store) != Speaks::Tls => report.push(
                 SERVES
                     .error(format!("`{name}` cannot serve TLS"))
                     .primary(state.origin.clone(), "this would change nothing")
@@ -123,17 +125,23 @@ fn without(view: &View<'_>, report: &mut Report) {
         return;
     }
     let declared = view.by_name();
-    for said in &view.cluster.without_tls {
-        let (name, origin) = (&said.value, &said.origin);
+    for setting in &view.cluster.without_tls {
+        let (name, origin) = (&setting.value, &setting.origin);
         let Some(component) = described(view, name) else {
             report.push(missing(&WITHOUT, name, origin));
             continue;
         };
         let kind = component.kind();
-        let can_serve = |name| described(view, name).is_some_and(|own| own.speaks() == Speaks::Tls);
+        let can_serve = |name| {
+            described(view, name).is_some_and(|declaration| declaration.speaks() == Speaks::Tls)
+        };
         let mut needs = declared[name].needs.iter();
         let would_speak = can_serve(name) || needs.any(|need| can_serve(&need.endpoint.component));
-        if kind != Service::KIND && BUILT_IN.iter().any(|own| own.manual.kind == kind) {
+        if kind != Service::KIND
+            && BUILT_IN
+                .iter()
+                .any(|declaration| declaration.manual.kind == kind)
+        {
             report.push(
                 WITHOUT
                     .error(format!("`{name}` is built in, and uses TLS wherever a store offers it"))

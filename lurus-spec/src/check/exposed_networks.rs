@@ -3,14 +3,14 @@
 
 use std::collections::BTreeMap;
 
-use crate::check::plaintext::{Kind, Plain, plain};
-use crate::check::{SHOWN, endpoint_in, range_with};
+use crate::check::plaintext::{Kind, PlaintextConnection, plaintext_connections};
+use crate::check::{MAX_LISTED, endpoint_in, range_with};
 use crate::component::{Check, Rule, Transport, View, at_each, name_of, ticked};
 use crate::literal::{Cidr, Ip, Name};
 use crate::localization::listed;
 use crate::model::public::NOT_PUBLIC;
 use crate::model::{Network, NetworkRef};
-use crate::plan::Outside;
+use crate::plan::ExternalClients;
 use crate::report::{Origin, Report};
 
 pub(super) const IN_CLEAR: Rule = Rule {
@@ -73,7 +73,7 @@ fn in_clear(view: &View<'_>, report: &mut Report) {
         return;
     }
     opened_in_clear(view, report);
-    for (network, said) in plain(&view.by_component, &view.site) {
+    for (network, connection) in plaintext_connections(&view.by_component, &view.site) {
         let open = view.site.inventory.network(network);
         let Some(network) = open.filter(|_| !view.trusts(network)) else {
             continue;
@@ -86,26 +86,26 @@ fn in_clear(view: &View<'_>, report: &mut Report) {
         let finding = IN_CLEAR
             .error(title)
             .secondary(network.origin.clone(), not_private);
-        let connections = said.iter().take(SHOWN).map(|said| {
-            let (from, to) = (said.from, said.to);
-            let what = match said.kind {
-                Kind::LogsIn => format!("`{from}` logs in to `{to}` on another host"),
-                Kind::Asks => format!("`{from}` connects to `{to}` on another host"),
-                Kind::Agrees => format!("members of `{from}` connect to each other"),
-                Kind::Scrapes => format!("`{from}` scrapes `{to}`"),
+        let connections = connection.iter().take(MAX_LISTED).map(|connection| {
+            let (from, to) = (connection.from, connection.to);
+            let what = match connection.kind {
+                Kind::Login => format!("`{from}` logs in to `{to}` on another host"),
+                Kind::Query => format!("`{from}` connects to `{to}` on another host"),
+                Kind::Consensus => format!("members of `{from}` connect to each other"),
+                Kind::Scrape => format!("`{from}` scrapes `{to}`"),
             };
-            (said.origin, format!("{what} without encryption"))
+            (connection.origin, format!("{what} without encryption"))
         });
         let mut finding = at_each(finding, connections);
-        if let Some(more @ 1..) = said.len().checked_sub(SHOWN) {
+        if let Some(more @ 1..) = connection.len().checked_sub(MAX_LISTED) {
             finding = finding.note(format!("{more} more connections over it are unencrypted"));
         }
-        let stays = said.iter().filter(|said| !said.avoidable);
+        let stays = connection.iter().filter(|connection| !connection.avoidable);
         let mut stays: Vec<String> = stays
-            .map(|Plain { kind, from, to, .. }| match kind {
-                Kind::LogsIn | Kind::Asks => format!("`{from}` to `{to}`"),
-                Kind::Agrees => format!("`{from}` among its members"),
-                Kind::Scrapes => format!("the metrics that `{from}` scrapes"),
+            .map(|PlaintextConnection { kind, from, to, .. }| match kind {
+                Kind::Login | Kind::Query => format!("`{from}` to `{to}`"),
+                Kind::Consensus => format!("`{from}` among its members"),
+                Kind::Scrape => format!("the metrics that `{from}` scrapes"),
             })
             .collect();
         stays.dedup();
@@ -119,10 +119,12 @@ fn in_clear(view: &View<'_>, report: &mut Report) {
                 handle(network)
             ),
         };
-        report.push(finding.help(match said.iter().any(|said| said.avoidable) {
-            true => format!("{ENCRYPT}; or {trusts}"),
-            false => trusts,
-        }));
+        report.push(finding.help(
+            match connection.iter().any(|connection| connection.avoidable) {
+                true => format!("{ENCRYPT}; or {trusts}"),
+                false => trusts,
+            },
+        ));
     }
 }
 
@@ -158,7 +160,7 @@ fn opened_in_clear(view: &View<'_>, report: &mut Report) {
             .chain(further);
         let is_plain = reached.any(|endpoint| {
             let has_login = endpoint.login.is_some() || endpoint.behind.is_some();
-            has_login && endpoint.transport == Transport::Plain
+            has_login && endpoint.transport == Transport::Plaintext
         });
         // `L0114` reports a store that is open to everybody.
         let networks = component.meta().open_to.iter();
@@ -193,7 +195,7 @@ fn public(view: &View<'_>, report: &mut Report) {
     let mut listening: BTreeMap<NetworkRef, BTreeMap<&Name, &Origin>> = BTreeMap::new();
     for (component, declaration) in &view.declared {
         let mut ingress = declaration.ingress.iter();
-        let serves = ingress.any(|opening| opening.from == Outside::Anyone)
+        let serves = ingress.any(|opening| opening.from == ExternalClients::Anyone)
             || !declaration.edge_options.access.open_to.is_empty();
         let members = declaration.groups.iter().flat_map(|group| &group.members);
         for member in members.filter(|member| !serves && !member.ports.is_empty()) {
@@ -213,10 +215,13 @@ fn public(view: &View<'_>, report: &mut Report) {
             ticked(components.keys()),
             network.name
         ));
-        let places = components.into_iter().take(SHOWN).map(|(name, origin)| {
-            let text = format!("`{name}` listens here but serves no outside users");
-            (origin, text)
-        });
+        let places = components
+            .into_iter()
+            .take(MAX_LISTED)
+            .map(|(name, origin)| {
+                let text = format!("`{name}` listens here but serves no outside users");
+                (origin, text)
+            });
         report.push(
             at_each(finding, places)
                 .secondary(
@@ -303,7 +308,7 @@ mod tests {
     }
 
     /// A store on the first host, asked from there and from others, and pages on another network that every host asks.
-    fn asked(from: &[HostRef]) -> Cluster {
+    fn cluster_with_client(from: &[HostRef]) -> Cluster {
         let mut cluster = cluster();
         let cache = cluster.add(Redis::new("cache").on([NODES[0]]));
         let pages = cluster.add(Web::new("pages").on(from.iter().copied()).network(APP));
@@ -319,16 +324,16 @@ mod tests {
 
     #[test]
     fn a_connection_within_a_host_needs_no_private_network() {
-        assert!(trusting(&[], asked(&NODES[..1])).is_empty());
+        assert!(trusting(&[], cluster_with_client(&NODES[..1])).is_empty());
         // The pages of the own host are asked, and the store of another.
-        assert_eq!(trusting(&[], asked(&NODES)), ["error L0702"]);
-        assert!(trusting(&[DATA], asked(&NODES)).is_empty());
+        assert_eq!(trusting(&[], cluster_with_client(&NODES)), ["error L0702"]);
+        assert!(trusting(&[DATA], cluster_with_client(&NODES)).is_empty());
     }
 
     #[test]
     fn encrypted_connections_need_no_private_network() {
         let found = |state| {
-            let cluster = asked(&NODES).encryption(state);
+            let cluster = cluster_with_client(&NODES).encryption(state);
             trusting(&[], cluster).contains(&"error L0702".to_owned())
         };
         assert_eq!(Encryption::ALL.map(found), [true, true, false, false]);
@@ -336,7 +341,7 @@ mod tests {
 
     #[test]
     fn a_rollout_to_tls_may_begin_with_plaintext() {
-        let mut cluster = asked(&NODES);
+        let mut cluster = cluster_with_client(&NODES);
         cluster.is_variant = true;
         assert!(trusting(&[], cluster).is_empty());
     }

@@ -21,12 +21,12 @@ use crate::model::{FailureDomain, Host, Loss};
 use crate::report::{Diagnostic, Origin, Report, nearest};
 
 use counterexample::stopped;
-use topology::{Condition, Domain, Share, Topology};
+use topology::{Condition, Domain, DomainMembers, Topology};
 
 pub(crate) use clients::{client_conditions, reached_by_lists};
 pub use outages::outages;
 pub(crate) use sites::{SiteClaim, site_claims};
-pub use table::{ServesWith, StoppedBy, SurvivalRow, survival_table};
+pub use table::{ServingCondition, StoppedBy, SurvivalRow, survival_table};
 pub(crate) use timed_claims::{TimedClaim, timed_claims};
 pub(crate) use topology::all_needs;
 
@@ -110,7 +110,7 @@ fn zones_known(view: &View<'_>, report: &mut Report) {
         let finding = ZONES_KNOWN.error(format!(
             "{which} no zone, but the cluster claims to survive the loss of zones"
         ));
-        let places = hosts.iter().take(SHOWN).map(|host| {
+        let places = hosts.iter().take(MAX_LISTED).map(|host| {
             let text = format!("{} has no zone", host.name);
             (&host.zone_origin, text)
         });
@@ -217,12 +217,12 @@ fn impossible(topology: &Topology<'_>, claim: &Loss) -> Option<usize> {
 }
 
 /// The number of a condition's members that are left after a loss.
-fn left(condition: &Condition<'_>, lost: &[Share<'_>]) -> usize {
+fn survivors(condition: &Condition<'_>, lost: &[DomainMembers<'_>]) -> usize {
     condition.members.len() - lost.iter().map(|share| share.members.len()).sum::<usize>()
 }
 
 /// The number of names that a sentence shows.
-const SHOWN: usize = 6;
+const MAX_LISTED: usize = 6;
 
 #[cfg(test)]
 mod tests;

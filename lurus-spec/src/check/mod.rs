@@ -105,10 +105,10 @@ use crate::targets::{TARGETS, Target};
 #[doc(no_inline)]
 pub use crate::component::{Check, Checked, Rule, View};
 
-pub use colocated_clusters::check_beside;
+pub use colocated_clusters::check_against_earlier;
 
-pub(crate) use accepted::{accept, concerned};
-pub(crate) use monitoring::left_out;
+pub(crate) use accepted::{accept, findings_by_component};
+pub(crate) use monitoring::check_omitted_rules;
 pub(crate) use requirements::check_requirements;
 
 /// The rules for all components, by code. [`all_rules`] adds those of products, of the plan and of targets.
@@ -126,13 +126,13 @@ pub const RULES: &[Rule] = &[
     target::TARGETS_EXIST,
     accepted::KNOWN,
     accepted::IDLE,
-    colocated_clusters::APART,
+    colocated_clusters::ISOLATION,
     placement::QUORUM_SIZE,
     placement::QUORUM_SPREAD,
-    placement::PLACED,
+    placement::PLACEMENT,
     port::ONE_LISTENER,
     port::RESERVED,
-    port::LEFT_OPEN,
+    port::EXPOSED,
     reference::NEEDS,
     reference::FRONTED,
     reference::NO_CYCLE,
@@ -140,9 +140,9 @@ pub const RULES: &[Rule] = &[
     reference::SECRETS,
     reference::DECLARED,
     reference::INSIDE,
-    reference::BESIDE,
+    reference::ADDRESS_LIST,
     reference::SINGLE,
-    reference::WHOLE,
+    reference::COMPLETE_ADDRESS,
     mirror::MIRRORS,
     version::NEEDS,
     version::FAULTS,
@@ -158,8 +158,8 @@ pub const RULES: &[Rule] = &[
     encryption::OPEN,
     exposed_networks::TRUSTED,
     platform::ANSWERED,
-    platform::KEPT,
-    platform::LED,
+    platform::RETAINED,
+    platform::ROUTABLE,
     target::OMITTED,
     monitoring::READABLE,
     monitoring::EXPORTED,
@@ -167,7 +167,7 @@ pub const RULES: &[Rule] = &[
     monitoring::DOWN,
     monitoring::ONCE,
     rule_files::FORM,
-    rule_files::TOLD,
+    rule_files::RULE_FILES,
 ];
 
 /// Every rule of the compiler, by code.
@@ -212,10 +212,10 @@ pub(crate) fn check_view<'a>(view: &View<'a>) -> Result<Checked<'a>, Report> {
     let mut report = Report::default();
     let mut seen = BTreeSet::new();
     let components = view.declared.iter();
-    let own = components.flat_map(|(component, _)| component.rules());
+    let rules = components.flat_map(|(component, _)| component.rules());
     let claims = loss::RULES.iter().chain(recovery::RULES);
     let general = RULES.iter().chain(claims);
-    for rule in general.chain(product::rules()).chain(own) {
+    for rule in general.chain(product::rules()).chain(rules) {
         if let (true, Check::Described(check)) = (seen.insert(rule.code), rule.check) {
             check(view, &mut report);
         }
@@ -254,7 +254,7 @@ pub fn check_deployed<'p>(
 
 /// The rules about placement and capacity hold before and after a move, and need not in the passes between.
 pub(crate) fn without_transient(cluster: &Cluster, report: Report) -> Report {
-    if cluster.held.is_empty() {
+    if cluster.pinned.is_empty() {
         return report;
     }
     let lasting = report.into_iter().filter(|finding| {
@@ -276,11 +276,11 @@ pub fn check_accepted(accepted: &[&[Acceptance]]) -> Report {
 }
 
 /// How many of many places or causes a finding shows.
-const SHOWN: usize = 3;
+const MAX_LISTED: usize = 3;
 
-/// The things that a finding does not show, as a part of a sentence: it shows the [`SHOWN`] largest.
+/// The things that a finding does not show, as a part of a sentence: it shows the [`MAX_LISTED`] largest.
 fn smaller(count: usize, what: &str) -> String {
-    match count.saturating_sub(SHOWN) {
+    match count.saturating_sub(MAX_LISTED) {
         0 => String::new(),
         1 => format!(", including 1 smaller {what}"),
         rest => format!(", including {rest} smaller {what}s"),

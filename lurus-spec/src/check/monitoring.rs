@@ -9,11 +9,13 @@ use std::fmt;
 
 use crate::check::rule_files;
 use crate::check::version::release;
-use crate::component::monitoring::{Family, Known, WrittenKind, WrittenText, jobs_of, silent};
+use crate::component::monitoring::{
+    CustomRuleKind, KnownSeries, LocatedText, MetricFamily, jobs_of, unmatched_rules,
+};
 use crate::component::{
     Check, Component, Declaration, Declarations, Rule, Site, View, did_you_mean, name_of,
 };
-use crate::promql::{Kind, Mistake, Query, read};
+use crate::promql::{Kind, ParseError, Query, read};
 use crate::report::{Diagnostic, Origin, Report};
 
 pub(super) const READABLE: Rule = Rule {
@@ -89,28 +91,28 @@ component uses for an alert. Two alerts in a file may have the same name if thei
 };
 
 struct Expression<'v> {
-    what: What<'v>,
+    site: ExpressionSite<'v>,
     text: &'v str,
     by: Author<'v>,
 }
 
 /// The place where an expression is used: `alert RedisDown`.
 #[derive(Clone, Copy)]
-enum What<'v> {
+enum ExpressionSite<'v> {
     /// An alert or a recording, by its name. The server evaluates it automatically.
-    Rule(WrittenKind, &'v str),
+    Rule(CustomRuleKind, &'v str),
     /// A panel of a component: its title and the title of its dashboard.
     Panel(&'v str, &'v str),
     /// A panel in a dashboard file.
-    Drawn(&'v str),
+    CustomPanel(&'v str),
 }
 
-impl fmt::Display for What<'_> {
+impl fmt::Display for ExpressionSite<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Rule(kind, name) => write!(f, "{kind} {name}"),
             Self::Panel(title, dashboard) => write!(f, "panel {title:?} of {dashboard}"),
-            Self::Drawn(what) => f.write_str(what),
+            Self::CustomPanel(what) => f.write_str(what),
         }
     }
 }
@@ -120,15 +122,17 @@ enum Author<'v> {
     /// A component declares it.
     Component(&'v dyn Component),
     /// It is in a rule file.
-    Team(&'v WrittenText),
+    Team(&'v LocatedText),
     /// It is in a dashboard file, which the description passes here.
-    Drawn(&'v Origin),
+    CustomDashboard(&'v Origin),
 }
 
 impl<'v> Expression<'v> {
     /// The place and the name of its dashboard file, if it is in one. A loop adds several at one place.
     fn dashboard(&self) -> Option<(&'v Origin, &'v str)> {
-        let (Author::Drawn(origin), What::Drawn(panel)) = (self.by, self.what) else {
+        let (Author::CustomDashboard(origin), ExpressionSite::CustomPanel(panel)) =
+            (self.by, self.site)
+        else {
             return None;
         };
         Some((origin, panel.rsplit(" of ").next()?))
@@ -141,11 +145,11 @@ impl<'v> Expression<'v> {
             Author::Component(component) => finding
                 .primary(
                     component.meta().name.origin.clone(),
-                    format!("declares {}", self.what),
+                    format!("declares {}", self.site),
                 )
                 .note(format!("the expression is `{}`", self.text)),
             Author::Team(text) => finding.primary(text.place(at), here),
-            Author::Drawn(origin) => finding
+            Author::CustomDashboard(origin) => finding
                 .primary(origin.clone(), here)
                 .note(format!("the expression is `{}`", self.text)),
         }
@@ -157,34 +161,34 @@ fn expressions<'v>(
     declaration: &'v Declaration,
 ) -> Vec<Expression<'v>> {
     let mut all = Vec::new();
-    let mut push = |what, text| {
+    let mut push = |site, text| {
         let by = Author::Component(component);
-        all.push(Expression { what, text, by });
+        all.push(Expression { site, text, by });
     };
     for group in &declaration.rule_groups {
         for recording in &group.recordings {
-            let what = What::Rule(WrittenKind::Recording, &recording.record);
-            push(what, &recording.expression);
+            let site = ExpressionSite::Rule(CustomRuleKind::Recording, &recording.record);
+            push(site, &recording.expression);
         }
         for alert in &group.alerts {
-            let what = What::Rule(WrittenKind::Alert, &alert.name);
-            push(what, &alert.expression);
+            let site = ExpressionSite::Rule(CustomRuleKind::Alert, &alert.name);
+            push(site, &alert.expression);
         }
     }
     for dashboard in &declaration.dashboards {
         for panel in &dashboard.panels {
             for (query, _) in &panel.queries {
-                push(What::Panel(&panel.title, &dashboard.title), query);
+                push(ExpressionSite::Panel(&panel.title, &dashboard.title), query);
             }
         }
     }
-    all.extend(declaration.drawn.iter().map(|drawn| Expression {
-        what: What::Drawn(&drawn.what),
+    all.extend(declaration.custom_queries.iter().map(|drawn| Expression {
+        site: ExpressionSite::CustomPanel(&drawn.what),
         text: &drawn.expression,
-        by: Author::Drawn(&drawn.origin),
+        by: Author::CustomDashboard(&drawn.origin),
     }));
-    all.extend(declaration.written().map(|rule| Expression {
-        what: What::Rule(rule.kind, &rule.name.value),
+    all.extend(declaration.custom_rules().map(|rule| Expression {
+        site: ExpressionSite::Rule(rule.kind, &rule.name.value),
         text: &rule.expression.text,
         by: Author::Team(&rule.expression),
     }));
@@ -194,7 +198,7 @@ fn expressions<'v>(
 /// Every expression with its parsed query, or with the first place that is not valid PromQL.
 fn read_expressions<'v>(
     view: &'v View<'_>,
-) -> impl Iterator<Item = (Expression<'v>, &'v Result<Query, Mistake>)> {
+) -> impl Iterator<Item = (Expression<'v>, &'v Result<Query, ParseError>)> {
     let all = || {
         let declared = view.declared.iter();
         declared.flat_map(|(component, declaration)| expressions(*component, declaration))
@@ -215,10 +219,12 @@ fn queries<'v>(view: &'v View<'_>) -> impl Iterator<Item = (Expression<'v>, &'v 
 fn readable(view: &View<'_>, report: &mut Report) {
     let server = release(view, "Prometheus");
     for (expression, query) in read_expressions(view) {
-        let gives = query.as_ref().map_or(Kind::Series, |query| query.gives);
-        let is_rule = matches!(expression.what, What::Rule(..));
-        if is_rule && !matches!(gives, Kind::Series | Kind::Number) {
-            let title = format!("{} never has a result", expression.what);
+        let gives = query
+            .as_ref()
+            .map_or(Kind::InstantVector, |query| query.value_type);
+        let is_rule = matches!(expression.site, ExpressionSite::Rule(..));
+        if is_rule && !matches!(gives, Kind::InstantVector | Kind::Scalar) {
+            let title = format!("{} never has a result", expression.site);
             let here = "this is not an instant vector or a scalar";
             report.push(
                 expression
@@ -232,7 +238,7 @@ fn readable(view: &View<'_>, report: &mut Report) {
                 break;
             };
             if !release.has(feature) {
-                let title = format!("{} needs a different Prometheus version", expression.what);
+                let title = format!("{} needs a different Prometheus version", expression.site);
                 let has_no = format!("{image} has no {}", feature.name);
                 let finding = expression.finding(&READABLE, feature.at, title, &has_no);
                 report.push(finding.help(match (feature.since, feature.until) {
@@ -241,16 +247,16 @@ fn readable(view: &View<'_>, report: &mut Report) {
                 }));
             }
         }
-        if let Err(mistake) = query {
-            let rest = &expression.text[mistake.at..];
+        if let Err(error) = query {
+            let rest = &expression.text[error.at..];
             let place = match rest.is_empty() {
                 true => "at its end".to_owned(),
                 false => format!("at `{}`", rest.chars().take(20).collect::<String>()),
             };
-            let title = format!("{} is not valid PromQL: {}", expression.what, mistake.why);
-            let finding = expression.finding(&READABLE, mistake.at, title, "");
+            let title = format!("{} is not valid PromQL: {}", expression.site, error.reason);
+            let finding = expression.finding(&READABLE, error.at, title, "");
             report.push(match expression.by {
-                Author::Component(_) | Author::Drawn(_) => finding.note(place),
+                Author::Component(_) | Author::CustomDashboard(_) => finding.note(place),
                 Author::Team(_) => finding,
             });
         }
@@ -264,7 +270,7 @@ fn exported(view: &View<'_>, report: &mut Report) {
     if !view.site.monitored || view.site.platform.is_some() {
         return;
     }
-    let known = Known::of(view.declarations());
+    let known = KnownSeries::of(view.declarations());
     let mut dashboards: BTreeMap<_, Vec<Vec<Diagnostic>>> = BTreeMap::new();
     for (expression, query) in queries(view) {
         let mut found = unknown_series(&known, &expression, query);
@@ -282,7 +288,7 @@ fn exported(view: &View<'_>, report: &mut Report) {
 
 /// One warning for the findings of all queries of a dashboard. Published dashboards have panels for optional collectors.
 fn empty_panels(origin: &Origin, name: &str, queries: &[Vec<Diagnostic>]) -> Option<Diagnostic> {
-    const SHOWN: usize = 5;
+    const MAX_LISTED: usize = 5;
     let empty = Vec::from_iter(queries.iter().filter_map(|found| found.first()));
     if empty.is_empty() {
         return None;
@@ -299,16 +305,16 @@ fn empty_panels(origin: &Origin, name: &str, queries: &[Vec<Diagnostic>]) -> Opt
         Some(guess) if guess.ends_with('?') => format!("{}; {guess}", finding.title),
         Some(_) | None => finding.title.clone(),
     });
-    warning.notes.extend(notes.take(SHOWN));
+    warning.notes.extend(notes.take(MAX_LISTED));
     warning.notes.dedup();
-    if empty.len() > SHOWN {
-        warning = warning.note(format!("and {} more", empty.len() - SHOWN));
+    if empty.len() > MAX_LISTED {
+        warning = warning.note(format!("and {} more", empty.len() - MAX_LISTED));
     }
     Some(warning)
 }
 
 fn unknown_series(
-    known: &Known<'_>,
+    known: &KnownSeries<'_>,
     expression: &Expression<'_>,
     query: &Query,
 ) -> Vec<Diagnostic> {
@@ -317,7 +323,7 @@ fn unknown_series(
         let mut unknown = jobs_of(selector).unwrap_or_default();
         unknown.retain(|(job, _)| !known.jobs.contains_key(job));
         for (job, at) in &unknown {
-            let title = format!("{} reads unknown job `{job}`", expression.what);
+            let title = format!("{} reads unknown job `{job}`", expression.site);
             let finding = expression.finding(&EXPORTED, *at, title, "no such job");
             let otherwise = "use the name of a job of this cluster";
             let jobs = known.jobs.keys().copied();
@@ -329,19 +335,19 @@ fn unknown_series(
         let Some(series) = selector.series() else {
             continue;
         };
-        let meant = known.meant(selector);
+        let meant = known.matching_jobs(selector);
         if known.exports(series, &meant) {
             continue;
         }
-        let title = format!("{} reads `{series}`, which no job exports", expression.what);
+        let title = format!("{} reads `{series}`, which no job exports", expression.site);
         let mut finding = expression.finding(&EXPORTED, selector.at, title, "no such series");
         if let [one] = &meant[..] {
             finding = finding.note(format!(
                 "job `{}` is scraped from {}",
-                one.job, one.catalogue.exporter
+                one.job, one.catalog.exporter
             ));
         }
-        let exported = meant.iter().flat_map(|metrics| metrics.catalogue.names());
+        let exported = meant.iter().flat_map(|metrics| metrics.catalog.names());
         let exported = exported.chain(known.every.names());
         let names = exported.map(|name| -> &str { name });
         let names = names.chain(known.recorded.iter().copied());
@@ -352,9 +358,9 @@ fn unknown_series(
 }
 
 /// Reports the rules that are left out on a target.
-pub(crate) fn left_out(site: &Site<'_>, declarations: &Declarations) -> Report {
+pub(crate) fn check_omitted_rules(site: &Site<'_>, declarations: &Declarations) -> Report {
     let mut report = Report::default();
-    for (rule, at) in silent(site, declarations) {
+    for (rule, at) in unmatched_rules(site, declarations) {
         let target = site.platform.map_or("", |on| on.platform.name());
         let title = format!("{} is left out on `{target}`", rule.what());
         report.push(
@@ -375,7 +381,7 @@ fn labels(view: &View<'_>, report: &mut Report) {
     if !view.site.monitored {
         return;
     }
-    let known = Known::of(view.declarations());
+    let known = KnownSeries::of(view.declarations());
     for (expression, query) in queries(view) {
         // A dashboard gets one warning for everything, from `exported`.
         if expression.dashboard().is_none() {
@@ -385,7 +391,7 @@ fn labels(view: &View<'_>, report: &mut Report) {
 }
 
 fn unknown_labels(
-    known: &Known<'_>,
+    known: &KnownSeries<'_>,
     expression: &Expression<'_>,
     query: &Query,
 ) -> Vec<Diagnostic> {
@@ -394,32 +400,32 @@ fn unknown_labels(
         let Some(series) = selector.series() else {
             continue;
         };
-        let asked = selector.matchers.iter().filter(|matcher| {
-            matcher.label != "__name__" && !Family::OF_EVERY.contains(&&*matcher.label)
+        let matchers = selector.matchers.iter().filter(|matcher| {
+            matcher.label != "__name__" && !MetricFamily::OF_EVERY.contains(&&*matcher.label)
         });
-        let asked: Vec<_> = asked.collect();
+        let matchers: Vec<_> = matchers.collect();
         // Most selectors have no other condition, so the catalogues need not be read.
-        if asked.is_empty() {
+        if matchers.is_empty() {
             continue;
         }
-        let meant = known.meant(selector);
+        let meant = known.matching_jobs(selector);
         let families: Vec<_> = meant
             .iter()
-            .map(|metrics| metrics.catalogue)
+            .map(|metrics| metrics.catalog)
             .chain([known.every])
             .filter_map(|catalogue| catalogue.family(series))
             .collect();
         if families.is_empty() {
             continue;
         }
-        for matcher in asked {
+        for matcher in matchers {
             let has = families
                 .iter()
                 .any(|family| family.has_label(&matcher.label));
             if !has {
                 let title = format!(
                     "{} uses label `{}`, which `{series}` does not have",
-                    expression.what, matcher.label
+                    expression.site, matcher.label
                 );
                 let finding = expression.finding(&LABELS, matcher.at, title, "no such label");
                 let labels = families.iter().flat_map(|family| family.labels());
@@ -436,7 +442,12 @@ fn down(view: &View<'_>, report: &mut Report) {
         return;
     }
     let alerts: Vec<&Query> = queries(view)
-        .filter(|(expression, _)| matches!(expression.what, What::Rule(WrittenKind::Alert, _)))
+        .filter(|(expression, _)| {
+            matches!(
+                expression.site,
+                ExpressionSite::Rule(CustomRuleKind::Alert, _)
+            )
+        })
         .map(|(_, query)| query)
         .collect();
     let up = |series: &str| series == "up" || series.ends_with("_up");

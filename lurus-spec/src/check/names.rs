@@ -17,7 +17,7 @@ const GROUP_MAX: usize = 52;
 /// label of 63 characters.
 const PREFIX_MAX: usize = 16;
 /// Names that other software uses on a host or in Kubernetes. A cluster without a prefix cannot have one of them.
-const TAKEN: [&str; 9] = [
+const RESERVED_NAMES: [&str; 9] = [
     "default",
     "docker",
     "filter",
@@ -83,10 +83,10 @@ fn names(view: &View<'_>, report: &mut Report) {
     // Names that are written in a file are checked when it is read.
     let hosts = view.cluster.inventory.hosts().iter();
     let hosts = hosts.map(|host| (host.name.as_str(), &host.origin));
-    given_once(report, "host", hosts);
+    check_unique(report, "host", hosts);
     let networks = view.cluster.inventory.networks().iter();
     let networks = networks.map(|network| (network.name.as_str(), &network.origin));
-    given_once(report, "network", networks);
+    check_unique(report, "network", networks);
 
     // A component whose name was refused is called `unnamed` for now. `L0102` reports the refused name.
     let named = || {
@@ -95,7 +95,7 @@ fn names(view: &View<'_>, report: &mut Report) {
         named.map(|meta| &meta.name)
     };
     let components = named().map(|name| (name.value.as_str(), &name.origin));
-    let twice = given_once(report, "component", components);
+    let twice = check_unique(report, "component", components);
     let mut sound: BTreeSet<&Name> = BTreeSet::new();
     for name in named() {
         let is_bad = stem(report, "the component name", name);
@@ -113,11 +113,11 @@ fn names(view: &View<'_>, report: &mut Report) {
         let (name, length) = (&group.name, group.name.as_str().len());
         if length > GROUP_MAX {
             let title = format!("the group name `{name}` is too long, with {length} characters");
-            let most = format!("at most {GROUP_MAX} are allowed");
+            let max = format!("at most {GROUP_MAX} are allowed");
             report.push(
                 NAMES
                     .error(title)
-                    .primary(owner.origin.clone(), most)
+                    .primary(owner.origin.clone(), max)
                     .help("give the component a shorter name"),
             );
         }
@@ -126,9 +126,9 @@ fn names(view: &View<'_>, report: &mut Report) {
         parts.extend(members.map(|member| (("member", &member.name), owner)));
     }
     // The parts of two components may conflict many times; only the first conflict is reported.
-    let mut told: BTreeSet<Vec<&Name>> = BTreeSet::new();
+    let mut reported: BTreeSet<Vec<&Name>> = BTreeSet::new();
     for ((what, name), owners) in shared(parts) {
-        if !told.insert(owners.iter().map(|owner| &owner.value).collect()) {
+        if !reported.insert(owners.iter().map(|owner| &owner.value).collect()) {
             continue;
         }
         let finding = NAMES.error(format!("{} {what}s have the name `{name}`", owners.len()));
@@ -148,7 +148,7 @@ fn has_name(refused: &[Refused]) -> bool {
 }
 
 /// Reports names that several things of one kind have, and returns them.
-fn given_once<'v>(
+fn check_unique<'v>(
     report: &mut Report,
     what: &str,
     named: impl Iterator<Item = (&'v str, &'v Origin)>,
@@ -177,12 +177,12 @@ fn prefix(view: &View<'_>, report: &mut Report) {
     };
     let name = cluster.as_str();
     let (title, why, help) = match value {
-        Prefix::Word(word) if word.as_str().len() > PREFIX_MAX || begins_with_digit(word) => (
+        Prefix::Word(word) if word.as_str().len() > PREFIX_MAX || starts_with_digit(word) => (
             format!("the prefix `{word}` is too long or begins with a digit"),
             "namespaces, labels and variables begin with it",
             format!("write at most {PREFIX_MAX} characters, the first of them a letter"),
         ),
-        Prefix::Nothing if TAKEN.contains(&name) || name.starts_with("kube-") => (
+        Prefix::Nothing if RESERVED_NAMES.contains(&name) || name.starts_with("kube-") => (
             format!("cluster `{cluster}` needs a prefix, because other software uses its name"),
             "a namespace, an nftables table or a Compose project already has this name",
             "give the cluster another name, or a prefix: `.prefix(\"acme\")`".to_owned(),
@@ -196,7 +196,7 @@ fn prefix(view: &View<'_>, report: &mut Report) {
 fn stem(report: &mut Report, what: &str, name: &Setting<Name>) -> bool {
     let text = name.value.as_str();
     let length = text.len();
-    let why = if begins_with_digit(&name.value) {
+    let why = if starts_with_digit(&name.value) {
         "begins with a digit, but the environment variables of its secrets cannot".to_owned()
     } else if length > STEM_MAX {
         format!("has {length} characters, and at most {STEM_MAX} are allowed")
@@ -212,7 +212,7 @@ fn stem(report: &mut Report, what: &str, name: &Setting<Name>) -> bool {
     true
 }
 
-fn begins_with_digit(name: &Name) -> bool {
+fn starts_with_digit(name: &Name) -> bool {
     name.as_str().starts_with(|c: char| c.is_ascii_digit())
 }
 
@@ -248,7 +248,7 @@ fn refused(view: &View<'_>, report: &mut Report) {
         let finding = finding.primary(refused.origin.clone(), why);
         // Beside the name of a variable stands its value.
         report.push(match option == "env" || may_be_secret(refused) {
-            true => finding.hiding_lines(),
+            true => finding.redacted(),
             false => finding,
         });
     }

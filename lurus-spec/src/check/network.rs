@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-use crate::check::{SHOWN, endpoint_in, range_with, shared};
+use crate::check::{MAX_LISTED, endpoint_in, range_with, shared};
 use crate::component::{Check, Declaration, Reach, Rule, View, at_each, name_of, ticked};
 use crate::literal::{Cidr, Ip, Name};
 use crate::localization::listed;
 use crate::model::public::is_public;
 use crate::model::{Address, Host, HostRef, Network, NetworkRef, Setting};
-use crate::plan::Outside;
+use crate::plan::ExternalClients;
 use crate::report::{Diagnostic, Origin, Report, nearest};
 
 pub(super) const ADDRESSES: Rule = Rule {
@@ -131,7 +131,7 @@ fn opened(view: &View<'_>, report: &mut Report) {
     for (component, declaration) in &view.declared {
         let name = name_of(*component);
         for Setting { value, origin } in &component.meta().open_to {
-            let from = Outside::Network(*value);
+            let from = ExternalClients::Network(*value);
             if !declaration
                 .ingress
                 .iter()
@@ -172,14 +172,15 @@ fn opened(view: &View<'_>, report: &mut Report) {
 /// Whether a component's client port leads to a store: its clients log in, or know all its members.
 fn is_store(view: &View<'_>, declaration: &Declaration) -> bool {
     let declared = view.by_name();
-    let own = declaration.endpoints.first();
-    let own = own.filter(|_| declaration.edge.is_none() && declaration.fronts.is_empty());
+    let candidate = declaration.endpoints.first();
+    let candidate =
+        candidate.filter(|_| declaration.edge.is_none() && declaration.fronts.is_empty());
     let fronted = declaration.fronts.iter().map(|front| &front.endpoint);
-    let behind = own.and_then(|own| own.behind.as_ref());
+    let behind = candidate.and_then(|candidate| candidate.behind.as_ref());
     let further = fronted
         .chain(behind)
         .filter_map(|to| endpoint_in(&declared, to));
-    let mut reached = own.into_iter().chain(further);
+    let mut reached = candidate.into_iter().chain(further);
     reached.any(|endpoint| endpoint.login.is_some() || endpoint.reach != Reach::Any)
 }
 
@@ -197,7 +198,9 @@ fn addresses(view: &View<'_>, report: &mut Report) {
                         network.cidr_origin.clone(),
                         "0.0.0.0/0 contains every address",
                     )
-                    .help(format!("write the range that the hosts share; {ELSEWHERE}")),
+                    .help(format!(
+                        "write the range that the hosts share; {OUT_OF_RANGE_HELP}"
+                    )),
             );
         }
         if let Some(why) = network.router().and_then(|ip| misplaced(network, ip)) {
@@ -208,7 +211,7 @@ fn addresses(view: &View<'_>, report: &mut Report) {
                     "write the address of a router in {}, or leave `gateway` out",
                     network.cidr
                 ));
-            report.push(beside_range(finding, network));
+            report.push(with_range(finding, network));
         }
     }
     let networks = inventory.networks().iter();
@@ -245,10 +248,10 @@ fn addresses(view: &View<'_>, report: &mut Report) {
 }
 
 /// How to describe an address that is outside the range of a network.
-const ELSEWHERE: &str = "add a further range to the network with `routed`, or write a public address as `public` of its host";
+const OUT_OF_RANGE_HELP: &str = "add a further range to the network with `routed`, or write a public address as `public` of its host";
 
 /// The finding with the addresses of a network.
-fn beside_range(finding: Diagnostic, network: &Network) -> Diagnostic {
+fn with_range(finding: Diagnostic, network: &Network) -> Diagnostic {
     let range = format!("its addresses are {}", network.cidr);
     finding.secondary(network.cidr_origin.clone(), range)
 }
@@ -280,11 +283,11 @@ fn address_of(
             .help(format!("write an unused address of {}{or}", network.cidr))
     };
     if let Some(why) = misplaced(network, ip) {
-        let or = match network.beside(ip) {
+        let or = match network.local_subnet(ip) {
             Some(_) => String::new(),
-            None => format!(", {ELSEWHERE}"),
+            None => format!(", {OUT_OF_RANGE_HELP}"),
         };
-        return Some(beside_range(finding(why, &or), network));
+        return Some(with_range(finding(why, &or), network));
     }
     (network.router() == Some(ip)).then(|| {
         let or = ", or leave `gateway` out if the network has no router";
@@ -296,7 +299,7 @@ fn address_of(
 /// The reason why nothing on this network can have the address.
 fn misplaced(network: &Network, ip: Ip) -> Option<String> {
     let name = &network.name;
-    let Some(cidr) = network.beside(ip) else {
+    let Some(cidr) = network.local_subnet(ip) else {
         return Some(format!("is outside network {name}"));
     };
     // A network of one or two addresses has neither a network address nor a broadcast address (RFC 3021).
@@ -414,7 +417,7 @@ fn listening(view: &View<'_>, report: &mut Report) {
         let mut finding = LISTENING
             .error(format!("no network is set for {}", ticked(without.keys())))
             .primary(cluster.clone(), "the cluster has no network");
-        for (name, origin) in without.into_iter().take(SHOWN) {
+        for (name, origin) in without.into_iter().take(MAX_LISTED) {
             finding = finding.secondary(origin.clone(), format!("`{name}` has no network either"));
         }
         report.push(finding.help(
@@ -427,7 +430,7 @@ fn listening(view: &View<'_>, report: &mut Report) {
         let mut finding = LISTENING
             .error(title)
             .primary(origin.clone(), format!("`{component}` is placed here"));
-        let hosts = hosts.into_iter().take(SHOWN);
+        let hosts = hosts.into_iter().take(MAX_LISTED);
         for host in hosts.filter_map(|host| view.site.host(host)) {
             finding = finding.secondary(host.origin.clone(), format!("no address on {network}"));
         }

@@ -35,7 +35,7 @@ Use a different host for every member, and hosts in three zones where there are 
     check: Check::Described(quorum_spread),
 };
 
-pub(super) const PLACED: Rule = Rule {
+pub(super) const PLACEMENT: Rule = Rule {
     code: "L0203",
     ensures: "Ensure every component is placed on a host.",
     explain: r"A component without a host has no members: no files are generated for it, and components that need it have nothing to
@@ -44,7 +44,7 @@ connect to.
 List its hosts in order, in `.on(…)`. In a repository from `lurus new`, `hosts` is all hosts of the cluster. The n-th member runs on the n-th
 host, so adding a host at the end does not move any other member.",
     source: "the meaning of a workload in a plan: each member lives on exactly one host",
-    check: Check::Described(placed),
+    check: Check::Described(check_placement),
 };
 
 fn voters<'v>(view: &'v View<'_>) -> impl Iterator<Item = (&'v Group, Quorum)> {
@@ -150,7 +150,7 @@ fn share(finding: Diagnostic, members: &[&GroupMember]) -> Diagnostic {
     at_each(finding, places)
 }
 
-fn placed(view: &View<'_>, report: &mut Report) {
+fn check_placement(view: &View<'_>, report: &mut Report) {
     for (component, declaration) in &view.declared {
         let mut groups = declaration.groups.iter();
         if groups.all(|group| !group.members.is_empty()) {
@@ -158,7 +158,7 @@ fn placed(view: &View<'_>, report: &mut Report) {
         }
         let meta = component.meta();
         let name = &meta.name.value;
-        let finding = PLACED.error(format!("`{name}` has no host"));
+        let finding = PLACEMENT.error(format!("`{name}` has no host"));
         report.push(
             match &meta.on {
                 Some(on) => finding.primary(on.origin.clone(), "this list has no host"),

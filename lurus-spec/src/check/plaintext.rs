@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::check::endpoint_in;
-use crate::component::monitoring::Observed;
+use crate::component::monitoring::ObserverTarget;
 use crate::component::{
-    Declaration, Declarations, EndpointRef, Group, Reach, Site, Speaks, Transport, Way,
+    Declaration, Declarations, EndpointRef, Group, ProxyChoice, Reach, Site, Speaks, Transport,
 };
 use crate::literal::Name;
 use crate::model::{HostRef, NetworkRef};
@@ -13,7 +13,7 @@ use crate::report::Origin;
 
 /// An unencrypted connection from one host to another.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Plain<'a> {
+pub(crate) struct PlaintextConnection<'a> {
     /// Passwords come first.
     pub(crate) kind: Kind,
     pub(crate) from: &'a Name,
@@ -26,20 +26,20 @@ pub(crate) struct Plain<'a> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Kind {
     /// A client logs in with a password.
-    LogsIn,
+    Login,
     /// A client sends requests without a password.
-    Asks,
+    Query,
     /// Members of one group talk to each other.
-    Agrees,
+    Consensus,
     /// A collector reads metrics.
-    Scrapes,
+    Scrape,
 }
 
 /// Unencrypted connections between hosts, by the network of the listening side.
-pub(crate) fn plain<'v>(
+pub(crate) fn plaintext_connections<'v>(
     declarations: &'v Declarations,
     site: &Site<'_>,
-) -> BTreeMap<NetworkRef, BTreeSet<Plain<'v>>> {
+) -> BTreeMap<NetworkRef, BTreeSet<PlaintextConnection<'v>>> {
     let declared = declarations.iter().map(|(name, own)| (name, &**own));
     let declared: &BTreeMap<&Name, &'v Declaration> = &declared.collect();
     let groups: BTreeMap<&Name, (&Group, BTreeSet<HostRef>)> = declared
@@ -51,18 +51,18 @@ pub(crate) fn plain<'v>(
     for front in declared.values().flat_map(|own| &own.fronts) {
         fronts.entry(&front.endpoint).or_insert(&front.group);
     }
-    let mut crossing: BTreeMap<NetworkRef, BTreeSet<Plain<'v>>> = BTreeMap::new();
+    let mut crossing: BTreeMap<NetworkRef, BTreeSet<PlaintextConnection<'v>>> = BTreeMap::new();
     let mut say = |kind, from, to: &'v Group, origin, avoidable| {
         let networks = to.members.iter().filter_map(|member| member.network);
         for network in networks.collect::<BTreeSet<_>>() {
-            let said = Plain {
+            let connection = PlaintextConnection {
                 kind,
                 from,
                 to: &to.name,
                 origin,
                 avoidable,
             };
-            crossing.entry(network).or_default().insert(said);
+            crossing.entry(network).or_default().insert(connection);
         }
     };
     for (component, declaration) in declared {
@@ -71,7 +71,7 @@ pub(crate) fn plain<'v>(
             if talks && !site.encryption(component).is_used() {
                 let (origin, avoidable) =
                     (&group.members[0].origin, declaration.speaks == Speaks::Tls);
-                say(Kind::Agrees, &group.name, group, origin, avoidable);
+                say(Kind::Consensus, &group.name, group, origin, avoidable);
             }
         }
         for need in &declaration.needs {
@@ -90,28 +90,30 @@ pub(crate) fn plain<'v>(
             let (Some((_, from)), Some((to, at))) = (groups.get(&need.group), to) else {
                 continue;
             };
-            let way = Way::of(declarations, declaration.group(&need.group), &need.endpoint);
+            let connection_path =
+                ProxyChoice::of(declarations, declaration.group(&need.group), &need.endpoint);
             let crosses = match endpoint.reach {
                 // Clients prefer a member or a balancer on their own host.
                 Reach::Any | Reach::Role if !is_proxy => {
-                    !matches!(way, Some(Way::Beside(_))) && !from.is_subset(at)
+                    !matches!(connection_path, Some(ProxyChoice::Colocated(_)))
+                        && !from.is_subset(at)
                 }
                 Reach::Any | Reach::Role | Reach::Each => from.union(at).count() > 1,
             };
             let cannot = declaration.speaks == Speaks::Plain;
-            let is_plain = endpoint.transport == Transport::Plain
+            let is_plain = endpoint.transport == Transport::Plaintext
                 || (cannot && endpoint.transport.is_of_cluster());
             if crosses && is_plain {
                 let store = &need.endpoint.component;
                 let avoidable = !cannot
                     && declared[store].speaks == Speaks::Tls
                     && !site.encryption(store).is_used();
-                let kind = endpoint.login.as_ref().map_or(Kind::Asks, |_| Kind::LogsIn);
+                let kind = endpoint.login.as_ref().map_or(Kind::Query, |_| Kind::Login);
                 say(kind, &need.group, to, &need.origin, avoidable);
             }
         }
         let observers = declaration.observers.iter();
-        let collectors = observers.filter(|observer| observer.sees == Observed::Metrics);
+        let collectors = observers.filter(|observer| observer.scope == ObserverTarget::Metrics);
         for (collector, from) in collectors.filter_map(|observer| groups.get(&observer.group)) {
             for metrics in declared.values().flat_map(|other| &other.metrics) {
                 if let (Some(first), Some((to, at))) =
@@ -119,7 +121,7 @@ pub(crate) fn plain<'v>(
                     && !to.tls_ports.contains(&metrics.port)
                     && from.union(at).nth(1).is_some()
                 {
-                    say(Kind::Scrapes, &collector.name, to, &first.origin, false);
+                    say(Kind::Scrape, &collector.name, to, &first.origin, false);
                 }
             }
         }

@@ -23,7 +23,7 @@ On that target, leave out the components that need it, or keep it:
     check: Check::Described(answered),
 };
 
-pub(super) const KEPT: Rule = Rule {
+pub(super) const RETAINED: Rule = Rule {
     code: "L0907",
     ensures: "Ensure every component that is kept on a target would otherwise be left to its platform.",
     explain: r#"`cluster.keep(&consul, "k3s")` keeps a component on a target whose platform would otherwise do its job. If the
@@ -32,10 +32,10 @@ also left out on that target, one of the two lines is a mistake.
 
 Remove the line."#,
     source: "what each platform does: `Platform::platform_services` in `lurus-spec/src/plan/platform.rs`",
-    check: Check::Described(kept),
+    check: Check::Described(check_retained),
 };
 
-pub(super) const LED: Rule = Rule {
+pub(super) const ROUTABLE: Rule = Rule {
     code: "L0908",
     ensures: "Ensure a platform that routes clients by role knows which member holds each role that is needed.",
     explain: r#"If the platform routes clients to the member that holds a role, the load balancer in the description is
@@ -47,10 +47,10 @@ Let the members elect through the platform, or keep the load balancer on that ta
 
     cluster.keep(&haproxy, "k3s");"#,
     source: "Kubernetes: a Service routes to the pods of its selector or to its Endpoints; Patroni 3.2: only members that elect through Kubernetes objects update these",
-    check: Check::Described(led),
+    check: Check::Described(check_routable),
 };
 
-fn led(view: &View<'_>, report: &mut Report) {
+fn check_routable(view: &View<'_>, report: &mut Report) {
     let Some(on) = view.site.platform else {
         return;
     };
@@ -64,7 +64,7 @@ fn led(view: &View<'_>, report: &mut Report) {
             let wanted = &need.endpoint;
             let endpoint = endpoint_in(&by_name, wanted);
             let known = endpoint.is_none_or(|endpoint| match endpoint.reach {
-                Reach::Role => endpoint.held.is_some() || fronts.contains(wanted),
+                Reach::Role => endpoint.role_holder.is_some() || fronts.contains(wanted),
                 Reach::Each | Reach::Any => true,
             });
             if known {
@@ -74,12 +74,12 @@ fn led(view: &View<'_>, report: &mut Report) {
             let mut all = view.cluster.components.iter();
             let balancer =
                 all.find(|other| other.platform_service() == Some(PlatformService::Balancing));
-            let finding = LED.error(format!("`{target}` does not know which member is `{}` of `{}`", wanted.endpoint, wanted.component),
+            let finding = ROUTABLE.error(format!("`{target}` does not know which member is `{}` of `{}`", wanted.endpoint, wanted.component),
             )
             .primary(need.origin.clone(), format!("`{}` needs it", name_of(*component)))
             .note("the load balancer is left out on this target, and the members do not report their roles to the platform");
             report.push(finding.help(match balancer {
-                Some(balancer) => keep(name_of(balancer.as_ref()), target),
+                Some(balancer) => keep_advice(name_of(balancer.as_ref()), target),
                 None => format!("add a load balancer in front of `{}`", wanted.component),
             }));
         }
@@ -87,7 +87,7 @@ fn led(view: &View<'_>, report: &mut Report) {
 }
 
 /// Help that keeps a component on a target.
-fn keep(component: &Name, target: &str) -> String {
+fn keep_advice(component: &Name, target: &str) -> String {
     let variable = component.as_str().replace('-', "_");
     format!("write `cluster.keep(&{variable}, \"{target}\")`")
 }
@@ -98,7 +98,7 @@ fn answered(view: &View<'_>, report: &mut Report) {
     };
     for (component, wanted, origin) in wishes(view) {
         let left = &wanted.component;
-        let Some(duty) = view.site.left_to_platform(left) else {
+        let Some(duty) = view.site.platform_provided(left) else {
             continue;
         };
         let (name, endpoint, target) = (name_of(component), &wanted.endpoint, on.platform.name());
@@ -112,21 +112,21 @@ fn answered(view: &View<'_>, report: &mut Report) {
                 .note(format!(
                     "the platform {does}, but does not serve clients of `{left}`"
                 ))
-                .help(keep(left, target)),
+                .help(keep_advice(left, target)),
         );
     }
 }
 
-fn kept(view: &View<'_>, report: &mut Report) {
+fn check_retained(view: &View<'_>, report: &mut Report) {
     // This rule checks the description, so it runs once and not for each target.
     if view.site.platform.is_some() {
         return;
     }
     let cluster = view.cluster;
-    for (name, target) in &cluster.kept {
+    for (name, target) in &cluster.retained_components {
         let on = &target.value;
         let finding =
-            |title: String, why: &str| KEPT.error(title).primary(target.origin.clone(), why);
+            |title: String, why: &str| RETAINED.error(title).primary(target.origin.clone(), why);
         let mut all = cluster.components.iter().map(AsRef::as_ref);
         let component: Option<&dyn Component> = all.find(|other| name_of(*other) == name);
         // `L0111` reports targets that do not exist.

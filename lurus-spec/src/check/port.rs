@@ -38,7 +38,7 @@ Choose a port below 30000, or list the port in `net.ipv4.ip_local_reserved_ports
     check: Check::Described(reserved),
 };
 
-pub(super) const LEFT_OPEN: Rule = Rule {
+pub(super) const EXPOSED: Rule = Rule {
     code: "L0304",
     ensures: "Ensure a host's `ssh_port` and `open_ports` differ from each other and from the ports of its members.",
     explain: r"The firewall opens `open_ports` to everybody, and `ssh_port` to operators, on every address of the host. If a member
@@ -48,7 +48,7 @@ listens on such a port, it is exposed too, and either it or the other program ma
 List only ports of programs that are not part of the cluster, each once. To let clients reach a component, use
 `.open_to(…)` on it.",
     source: "POSIX, bind(): EADDRINUSE; nftables: the first rule that accepts a packet ends the chain",
-    check: Check::Described(left_open),
+    check: Check::Described(check_exposed),
 };
 
 /// A port as a finding names it: the place that set it, the group, and the port's name.
@@ -97,13 +97,15 @@ fn one_listener(view: &View<'_>, report: &mut Report) {
 
 /// More help for a component whose image may be unable to listen on another port.
 fn mapping(view: &View<'_>, group: &Name, name: &PortName, port: Port) -> Option<String> {
-    let (component, own) = view.groups().find(|(_, own)| own.name == *group)?;
+    let (component, candidate) = view
+        .groups()
+        .find(|(_, candidate)| candidate.name == *group)?;
     let can_map = component
         .manual()
         .options
         .iter()
         .any(|it| it.name == "fixed_port");
-    if !can_map || own.inside.iter().any(|(fixed, _)| fixed == name) {
+    if !can_map || candidate.inside.iter().any(|(fixed, _)| fixed == name) {
         return None;
     }
     let ports = view.members().flat_map(|(_, _, member)| &member.ports);
@@ -114,7 +116,7 @@ fn mapping(view: &View<'_>, group: &Name, name: &PortName, port: Port) -> Option
     ))
 }
 
-/// A warning, because sshd may listen on another address. [`LEFT_OPEN`] covers hosts that name their `ssh_port`.
+/// A warning, because sshd may listen on another address. [`EXPOSED`] covers hosts that name their `ssh_port`.
 fn default_ssh_port(view: &View<'_>, report: &mut Report) {
     const SSH: Port = Port::constant(22);
     for (_, group, member) in view.members() {
@@ -155,7 +157,7 @@ fn opened_on(host: &Host) -> impl Iterator<Item = (OpenPort, &'static str, &Orig
     ssh.chain(open.map(|set| (set.value, "open_ports", &set.origin)))
 }
 
-fn left_open(view: &View<'_>, report: &mut Report) {
+fn check_exposed(view: &View<'_>, report: &mut Report) {
     let hosts = view.site.inventory.hosts();
     for host in hosts {
         let mut seen = BTreeSet::new();
@@ -171,7 +173,7 @@ fn left_open(view: &View<'_>, report: &mut Report) {
             } else {
                 continue;
             };
-            let finding = LEFT_OPEN.error(format!("open port {open} of {name} {why}"));
+            let finding = EXPOSED.error(format!("open port {open} of {name} {why}"));
             report.push(finding.primary(set.origin.clone(), why).help(help));
         }
     }
@@ -196,7 +198,7 @@ fn left_open(view: &View<'_>, report: &mut Report) {
                 ),
             };
             report.push(
-                LEFT_OPEN
+                EXPOSED
                     .error(format!(
                         "`{group}` listens on {open}, which {host} has in `{key}`"
                     ))
@@ -217,7 +219,7 @@ fn reserved(view: &View<'_>, report: &mut Report) {
     for (_, group, member) in view.members() {
         for port in &member.ports {
             let Ok(number) = port.port else { continue };
-            let whose = match number.get() {
+            let subject = match number.get() {
                 30_000..=32_767 => {
                     "Kubernetes assigns ports in this range to services of type NodePort"
                 }
@@ -227,14 +229,14 @@ fn reserved(view: &View<'_>, report: &mut Report) {
             settings
                 .entry((&port.origin, &group.name))
                 .or_default()
-                .insert(number, (&port.name, whose));
+                .insert(number, (&port.name, subject));
         }
     }
     for ((origin, group), ports) in settings {
         let plural = if ports.len() == 1 { "" } else { "s" };
         let names = ports.values().map(|(name, _)| format!("`{name}`"));
         let names: BTreeSet<String> = names.collect();
-        let whose: BTreeSet<&str> = ports.values().map(|(_, whose)| *whose).collect();
+        let subject: BTreeSet<&str> = ports.values().map(|(_, subject)| *subject).collect();
         let title = format!(
             "port{plural} {} of `{group}` may be taken by the system",
             listed(ports.keys())
@@ -242,8 +244,8 @@ fn reserved(view: &View<'_>, report: &mut Report) {
         let mut finding = RESERVED
             .warning(title)
             .primary(origin.clone(), format!("{} of `{group}`", listed(names)));
-        for whose in whose {
-            finding = finding.note(whose);
+        for subject in subject {
+            finding = finding.note(subject);
         }
         report.push(finding.help("choose a port below 30000"));
     }

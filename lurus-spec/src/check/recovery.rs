@@ -15,7 +15,7 @@ use crate::literal::Name;
 use crate::model::{Recovery, Setting};
 
 pub(crate) use table::recovery_table;
-pub use table::{Keeper, RecoveryRow, RecoveryTable};
+pub use table::{BackupRepository, RecoveryRow, RecoveryTable};
 
 /// The rules about backups and claims, by code.
 pub const RULES: &[Rule] = &[
@@ -24,7 +24,7 @@ pub const RULES: &[Rule] = &[
     claims::FIGURES,
     objectives::LOSING,
     objectives::WITHIN,
-    isolation::APART,
+    isolation::ISOLATION,
     coverage::BACKED_UP,
 ];
 
@@ -33,7 +33,7 @@ struct Backup<'a> {
     /// Whose data it is.
     store: &'a Name,
     /// The component that keeps the copies.
-    keeper: &'a dyn Component,
+    repository: &'a dyn Component,
     /// What it promises; `None` if it does not say.
     promise: Option<Promise>,
     /// Why the promise is that of the off-site copy, if it is.
@@ -50,20 +50,20 @@ fn backups<'a>(
     components: impl Iterator<Item = &'a dyn Component>,
 ) -> Vec<Backup<'a>> {
     let mut all = Vec::new();
-    for keeper in components {
-        for store in keeper.backs_up() {
-            let because = match keeper.claims_break_in() {
+    for repository in components {
+        for store in repository.backs_up() {
+            let because = match repository.claims_break_in() {
                 true => Some("the claim includes a break-in"),
-                false => is_lost_with(keeper, store, site, declarations)
+                false => is_lost_with(repository, store, site, declarations)
                     .then_some("one failure can take the data and the backups beside it"),
             };
-            let offsite = because.and_then(|_| keeper.promises_offsite(site, store));
+            let offsite = because.and_then(|_| repository.offsite_objectives(site, store));
             all.push(Backup {
                 store,
-                keeper,
+                repository,
                 offsite_because: because.filter(|_| offsite.is_some()),
-                promise: offsite.or_else(|| keeper.promises(site, store)),
-                claim: Recovery::about(&cluster.recovers, store, name_of(keeper)),
+                promise: offsite.or_else(|| repository.recovery_objectives(site, store)),
+                claim: Recovery::about(&cluster.recovers, store, name_of(repository)),
             });
         }
     }
@@ -79,7 +79,8 @@ pub(crate) fn is_lost_with(
 ) -> bool {
     let hosts = keeper.meta().hosts();
     let declaration = declarations.get(store);
-    declaration.is_some_and(|own| !isolation::lost_with(site, store, own, hosts).is_empty())
+    declaration
+        .is_some_and(|declared| !isolation::lost_with(site, store, declared, hosts).is_empty())
 }
 
 /// Everything that is copied in the cluster that a rule checks.

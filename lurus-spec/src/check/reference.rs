@@ -17,8 +17,8 @@ use crate::literal::SecretName;
 use crate::plan::PlatformService;
 use crate::report::{Origin, Report, nearest};
 
-pub(super) use address_list::BESIDE;
-pub(super) use complete_address::WHOLE;
+pub(super) use address_list::ADDRESS_LIST;
+pub(super) use complete_address::COMPLETE_ADDRESS;
 pub(super) use cycle::NO_CYCLE;
 pub(super) use image::IMAGES;
 pub(super) use self_reference::DECLARED;
@@ -110,7 +110,7 @@ fn inside(view: &View<'_>, report: &mut Report) {
             }
             let (name, other) = (name_of(*component), &endpoint.component);
             let title = format!("`{name}` needs `{wanted}`, which `{other}` does not have");
-            let has = format!("`{other}` has {}", or_nothing(known()));
+            let has = format!("`{other}` has {}", list_or_none(known()));
             let help = match nearest(wanted, known()) {
                 Some(meant) => format!("write `{meant}`"),
                 None => format!("add it where `{other}` is described, or use an existing name"),
@@ -122,7 +122,7 @@ fn inside(view: &View<'_>, report: &mut Report) {
 }
 
 /// A few names as a part of a sentence, or that there are none.
-fn or_nothing<'n>(names: impl Iterator<Item = &'n str>) -> String {
+fn list_or_none<'n>(names: impl Iterator<Item = &'n str>) -> String {
     match ticked(names) {
         none if none.is_empty() => "nothing".to_owned(),
         names => names,
@@ -136,7 +136,7 @@ fn needs(view: &View<'_>, report: &mut Report) {
         let (other, endpoint) = (&wanted.component, &wanted.endpoint);
         let (title, label, help) = match by_name.get(other) {
             // `L0906` checks needs of components that are left to a platform.
-            None if view.site.left_to_platform(other).is_some() => continue,
+            None if view.site.platform_provided(other).is_some() => continue,
             None => {
                 let known = by_name.keys().map(|known| known.as_str());
                 let help = match nearest(other.as_str(), known) {
@@ -155,7 +155,7 @@ fn needs(view: &View<'_>, report: &mut Report) {
                 let offered = declaration.endpoints.iter().map(|endpoint| &*endpoint.name);
                 (
                     format!("`{name}` needs `{endpoint}` of `{other}`, which has no such endpoint"),
-                    format!("`{other}` offers {}", or_nothing(offered)),
+                    format!("`{other}` offers {}", list_or_none(offered)),
                     "use an endpoint for which the component's reference has a method".to_owned(),
                 )
             }

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::check::shared;
 use crate::check::version::release;
 use crate::component::monitoring::{
-    Located, Severity, WrittenGroup, WrittenKind, WrittenRule, WrittenRules,
+    CustomRule, CustomRuleGroup, CustomRuleKind, CustomRules, Located, Severity,
 };
 use crate::component::{Check, Rule, View, did_you_mean, name_of};
 use crate::migrations::alerts::renamed;
@@ -36,21 +36,21 @@ Files end with `.yml`, `.yaml` or `.rules`, and may be in subfolders."#,
     check: Check::Described(form),
 };
 
-pub(super) const TOLD: Rule = Rule {
+pub(super) const RULE_FILES: Rule = Rule {
     code: "L1107",
     ensures: "Ensure every alert that a team wrote reaches a receiver and has a summary.",
     explain: r"Alerts reach receivers by their label `severity`, which is `info`, `warning` or `critical`. An alert with
 another severity, or with none, appears only in Alertmanager's web interface. The person on call reads the annotation
 `summary` first; an alert without one says no more than its name.",
     source: "the generated routes of Alertmanager",
-    check: Check::Described(told),
+    check: Check::Described(check_rule_files),
 };
 
 fn form(view: &View<'_>, report: &mut Report) {
     let server = release(view, "Prometheus");
     for (_, declaration) in &view.declared {
-        for rules in &declaration.written_rules {
-            report.extend(rules.mistakes.iter().cloned());
+        for rules in &declaration.custom_rules {
+            report.extend(rules.errors.iter().cloned());
             let Some((image, release)) = &server else {
                 continue;
             };
@@ -68,16 +68,17 @@ fn form(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn told(view: &View<'_>, report: &mut Report) {
+fn check_rule_files(view: &View<'_>, report: &mut Report) {
     for (_, declaration) in &view.declared {
-        let files = declaration.written_rules.iter();
-        let rules = files.flat_map(WrittenRules::rules);
-        for (group, rule) in rules.filter(|(_, rule)| rule.kind == WrittenKind::Alert) {
+        let files = declaration.custom_rules.iter();
+        let rules = files.flat_map(CustomRules::rules);
+        for (group, rule) in rules.filter(|(_, rule)| rule.kind == CustomRuleKind::Alert) {
             report.extend(unheard(group, rule));
             let mut annotations = rule.annotations.iter();
             if !annotations.any(|(key, _)| key.value == "summary") {
                 report.push(
-                    TOLD.warning(format!("{} has no summary", rule.what()))
+                    RULE_FILES
+                        .warning(format!("{} has no summary", rule.what()))
                         .primary(rule.name.origin.clone(), "")
                         .help("add `summary: …` under its `annotations:`"),
                 );
@@ -86,33 +87,38 @@ fn told(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn unheard(group: &WrittenGroup, rule: &WrittenRule) -> Option<Diagnostic> {
+fn unheard(group: &CustomRuleGroup, rule: &CustomRule) -> Option<Diagnostic> {
     let severities = Severity::ALL.map(|severity| severity.to_string());
     let choose = format!(
         "add `severity:` with {} or {} under its `labels:`",
         severities[..2].join(", "),
         severities[2]
     );
-    let (wrong, origin, help) = match group.label(rule, "severity") {
+    let (message, origin, help) = match group.label(rule, "severity") {
         Some(severity) if severities.contains(&severity.text) => return None,
         Some(severity) => {
-            let wrong = format!("unknown severity `{}`", severity.text);
+            let message = format!("unknown severity `{}`", severity.text);
             let known = severities.iter().map(String::as_str);
             let help = did_you_mean(&severity.text, known, choose);
-            (wrong, &severity.origin, help)
+            (message, &severity.origin, help)
         }
         None => ("no severity".to_owned(), &rule.name.origin, choose),
     };
-    let title = format!("{} has {wrong}, so no receiver gets it", rule.what());
-    Some(TOLD.error(title).primary(origin.clone(), "").help(help))
+    let title = format!("{} has {message}, so no receiver gets it", rule.what());
+    Some(
+        RULE_FILES
+            .error(title)
+            .primary(origin.clone(), "")
+            .help(help),
+    )
 }
 
 /// Reports rules that select a built-in alert by a name that it no longer has, as in `ALERTS{alertname="…"}`.
 pub(super) fn renamed_alerts(view: &View<'_>, exported: &Rule, report: &mut Report) {
     let declarations = || view.declared.iter().map(|(_, declaration)| declaration);
     let written = || {
-        let files = declarations().flat_map(|declaration| &declaration.written_rules);
-        files.flat_map(WrittenRules::rules).map(|(_, rule)| rule)
+        let files = declarations().flat_map(|declaration| &declaration.custom_rules);
+        files.flat_map(CustomRules::rules).map(|(_, rule)| rule)
     };
     let groups = declarations().flat_map(|declaration| &declaration.rule_groups);
     let alerts = groups.flat_map(|group| &group.alerts);
@@ -136,31 +142,31 @@ pub(super) fn renamed_alerts(view: &View<'_>, exported: &Rule, report: &mut Repo
 }
 
 /// The parts that identify a rule: its kind, its name, and the labels that it adds.
-type Identity<'v> = (WrittenKind, &'v str, Vec<(&'v str, &'v str)>);
+type Identity<'v> = (CustomRuleKind, &'v str, Vec<(&'v str, &'v str)>);
 
 /// Reports rules of files that cannot be told apart from others: those with the same name as a component's rule, or with the
 /// same name and labels as another rule in a file.
 pub(super) fn once(view: &View<'_>, once: &Rule, report: &mut Report) {
-    let mut of_components: BTreeMap<(WrittenKind, &str), &Origin> = BTreeMap::new();
+    let mut of_components: BTreeMap<(CustomRuleKind, &str), &Origin> = BTreeMap::new();
     for (component, declaration) in &view.declared {
         let place = &component.meta().name.origin;
         for group in &declaration.rule_groups {
             for alert in &group.alerts {
-                of_components.insert((WrittenKind::Alert, &*alert.name), place);
+                of_components.insert((CustomRuleKind::Alert, &*alert.name), place);
             }
             for recording in &group.recordings {
-                of_components.insert((WrittenKind::Recording, &*recording.record), place);
+                of_components.insert((CustomRuleKind::Recording, &*recording.record), place);
             }
         }
     }
     for (component, declaration) in &view.declared {
         let mut seen: BTreeMap<Identity<'_>, &Origin> = BTreeMap::new();
-        let files = declaration.written_rules.iter();
-        for (group, rule) in files.flat_map(WrittenRules::rules) {
+        let files = declaration.custom_rules.iter();
+        for (group, rule) in files.flat_map(CustomRules::rules) {
             let name = rule.name.value.as_str();
             let of_group = group.labels.iter().filter(|(key, _)| {
-                let mut own = rule.labels.iter();
-                !own.any(|(other, _)| other.value == key.value)
+                let mut custom_labels = rule.labels.iter();
+                !custom_labels.any(|(other, _)| other.value == key.value)
             });
             let labels = rule.labels.iter().chain(of_group);
             let mut labels: Vec<_> = labels
@@ -184,7 +190,7 @@ pub(super) fn once(view: &View<'_>, once: &Rule, report: &mut Report) {
                 );
             }
         }
-        let files = declaration.written_rules.iter();
+        let files = declaration.custom_rules.iter();
         let stems = shared(files.map(|file| (file.stem.as_str(), ()))).into_keys();
         for stem in stems.filter(|stem| !stem.is_empty()) {
             let name = name_of(*component);

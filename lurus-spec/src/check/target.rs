@@ -71,7 +71,7 @@ fn targets_exist(view: &View<'_>, report: &mut Report) {
     if let Some(class) = &cluster.storage_class
         && !TARGETS
             .iter()
-            .any(|own| own.moves_members() && cluster.is_for(*own))
+            .any(|candidate| candidate.moves_members() && cluster.is_for(*candidate))
     {
         report.push(
             TARGETS_EXIST
@@ -81,9 +81,13 @@ fn targets_exist(view: &View<'_>, report: &mut Report) {
         );
     }
     let omitted = cluster.omitted.iter().map(|(_, target)| target);
-    let kept = cluster.kept.iter().map(|(_, target)| target);
+    let retained_targets = cluster.retained_components.iter().map(|(_, target)| target);
     let monitors = || cluster.monitors.iter().map(|(target, _)| target);
-    let named = cluster.targets.iter().chain(omitted).chain(kept);
+    let named = cluster
+        .targets
+        .iter()
+        .chain(omitted)
+        .chain(retained_targets);
     for target in named.chain(monitors()) {
         if target_named(&target.value).is_none() {
             let names = listed(TARGETS.iter().map(|target| target.name()));

@@ -9,7 +9,7 @@ use crate::component::{Check, Rule, View};
 use crate::literal::{Image, Name};
 use crate::model::{ImagePin, Setting};
 use crate::report::{Origin, Report};
-use crate::versions::{Fault, Need, Program, Version, postgres, updated_postgres};
+use crate::versions::{KnownBug, Need, Program, Version, postgres, updated_postgres};
 
 pub(super) const NEEDS: Rule = Rule {
     code: "L0803",
@@ -54,7 +54,7 @@ it knows in that position, so releases of the next few years pass. If the releas
 };
 
 /// An image that members run, or that their image is built on.
-struct Run<'v> {
+struct ImageUse<'v> {
     pin: &'v ImagePin,
     program: &'static Program,
     version: Version,
@@ -66,8 +66,8 @@ struct Run<'v> {
 }
 
 /// Every image of the cluster whose program and version are known.
-fn runs<'v>(view: &'v View<'_>) -> Vec<Run<'v>> {
-    let mut runs: BTreeMap<&str, Run<'v>> = BTreeMap::new();
+fn runs<'v>(view: &'v View<'_>) -> Vec<ImageUse<'v>> {
+    let mut runs: BTreeMap<&str, ImageUse<'v>> = BTreeMap::new();
     let mut want = |image: &'v str, by: &'v Setting<Name>, kind: Option<&'static str>| {
         if let Some(run) = runs.get_mut(image) {
             run.kinds.extend(kind);
@@ -79,7 +79,7 @@ fn runs<'v>(view: &'v View<'_>) -> Vec<Run<'v>> {
         };
         let known = Program::of(&pin.written).zip(Version::of(&pin.written));
         if let Some((program, version)) = known {
-            let run = Run {
+            let run = ImageUse {
                 pin,
                 program,
                 version,
@@ -92,20 +92,20 @@ fn runs<'v>(view: &'v View<'_>) -> Vec<Run<'v>> {
     };
     for (component, declaration) in &view.declared {
         let meta = component.meta();
-        let own = meta.image.as_ref().map(|set| set.value.name());
+        let custom_image = meta.image.as_ref().map(|set| set.value.name());
         // A component that names an image does not have one built.
         let built_on = component.upgrades().iter().map(|upgrade| upgrade.image);
-        let built_on = built_on.filter(|_| own.is_none());
+        let built_on = built_on.filter(|_| custom_image.is_none());
         let of_groups = declaration.groups.iter().filter_map(|group| group.image);
-        let all = own.or(declaration.image).into_iter();
+        let all = custom_image.or(declaration.image).into_iter();
         for image in all.chain(built_on).chain(of_groups) {
             want(image, &meta.name, Some(component.kind()));
         }
     }
-    for asked in &view.cluster.targets {
-        let target = target_named(&asked.value);
+    for requested in &view.cluster.targets {
+        let target = target_named(&requested.value);
         for upgrade in target.iter().flat_map(|target| target.upgrades()) {
-            want(upgrade.image, asked, None);
+            want(upgrade.image, requested, None);
         }
     }
     runs.into_values().collect()
@@ -120,16 +120,16 @@ pub(super) fn release(view: &View<'_>, program: &str) -> Option<(Image, Version)
 }
 
 /// The help text that says which pin to write instead.
-fn instead(run: &Run<'_>) -> String {
+fn instead(run: &ImageUse<'_>) -> String {
     format!(
         "write `{}:{}`",
         run.pin.written.repository(),
-        run.program.good
+        run.program.recommended
     )
 }
 
 /// The settings in the files of a cluster that a release does not support.
-fn unmet<'r>(run: &'r Run<'_>) -> impl Iterator<Item = &'static Need> + use<'r> {
+fn unmet<'r>(run: &'r ImageUse<'_>) -> impl Iterator<Item = &'static Need> + use<'r> {
     let said = run.program.needs.iter();
     said.filter(|need| run.kinds.contains(need.kind) && !need.is_met(&run.version))
 }
@@ -142,7 +142,7 @@ fn needs(view: &View<'_>, report: &mut Report) {
             let used = format!("the files of `{}` use it", run.by);
             report.push(
                 NEEDS
-                    .error(format!("{image} does not support `{}`", need.says))
+                    .error(format!("{image} does not support `{}`", need.needle))
                     .primary(run.pin.origin.clone(), older)
                     .secondary(run.origin.clone(), used)
                     .note(format!("with an older release, {}", need.otherwise))
@@ -180,12 +180,12 @@ fn faults(view: &View<'_>, report: &mut Report) {
         if update.is_some_and(|release| postgres().faults_of(&release).all(|fault| !fault.warned)) {
             continue;
         }
-        let fixed = |fault: &Fault| match fault.fixed_for(&run.version) {
+        let fixed = |fault: &KnownBug| match fault.fixed_for(&run.version) {
             Some(release) => format!("fixed in {release}"),
             None => "no release of this image fixes this".to_owned(),
         };
         let faults = run.program.faults_of(&run.version);
-        let faults: Vec<&Fault> = faults.filter(|fault| fault.warned).collect();
+        let faults: Vec<&KnownBug> = faults.filter(|fault| fault.warned).collect();
         let Some((worst, others)) = faults.split_first() else {
             continue;
         };
@@ -193,13 +193,13 @@ fn faults(view: &View<'_>, report: &mut Report) {
             0 => format!("{} has a known bug", run.pin.written),
             more => format!("{} has {} known bugs", run.pin.written, more + 1),
         };
-        let here = format!("it {} ({})", worst.does, fixed(worst));
+        let here = format!("it {} ({})", worst.effect, fixed(worst));
         let mut finding = FAULTS
             .warning(title)
             .primary(run.pin.origin.clone(), here)
             .secondary(run.origin.clone(), format!("`{}` runs it", run.by));
         for fault in others {
-            finding = finding.note(format!("it also {} ({})", fault.does, fixed(fault)));
+            finding = finding.note(format!("it also {} ({})", fault.effect, fixed(fault)));
         }
         if built.is_some() {
             finding = finding.help(format!(
@@ -207,30 +207,33 @@ fn faults(view: &View<'_>, report: &mut Report) {
                 postgres().faults[0].fixed.join("`, `-postgres")
             ));
         }
-        if let Some(first) = run.program.first_good(&run.version)
-            && let Some(image) = first_good_image(run.program, &run.pin.written)
+        if let Some(first) = run.program.first_fixed(&run.version)
+            && let Some(image) = first_fixed_image(run.program, &run.pin.written)
         {
-            let is_upgrade = Version::parse(run.program.good).is_some_and(|good| good >= first);
+            let is_upgrade =
+                Version::parse(run.program.recommended).is_some_and(|good| good >= first);
             let first = first.to_string();
             let major = |tag: &str| {
                 let numbers = tag.trim_start_matches('v').split('.');
                 numbers.map(str::to_owned).next()
             };
-            finding = finding.help(if is_upgrade && major(&first) == major(run.program.good) {
-                let instead = instead(&run);
-                format!("{instead}; {first} is the first release without such a bug")
-            } else {
-                // Data may not fit another major version, or an older release.
-                format!("write `{image}`")
-            });
+            finding = finding.help(
+                if is_upgrade && major(&first) == major(run.program.recommended) {
+                    let instead = instead(&run);
+                    format!("{instead}; {first} is the first release without such a bug")
+                } else {
+                    // Data may not fit another major version, or an older release.
+                    format!("write `{image}`")
+                },
+            );
         }
         report.push(finding);
     }
 }
 
-/// The image with the release of [`Program::first_good`] in its tag.
-pub fn first_good_image(program: &Program, image: &Image) -> Option<String> {
-    let first = program.first_good(&Version::of(image)?)?;
+/// The image with the release of [`Program::first_fixed`] in its tag.
+pub fn first_fixed_image(program: &Program, image: &Image) -> Option<String> {
+    let first = program.first_fixed(&Version::of(image)?)?;
     let v = if image.tag().starts_with('v') {
         "v"
     } else {

@@ -75,7 +75,7 @@ pub(super) fn file(cluster: &Cluster, plans: &BTreeMap<&'static str, Plan>) -> F
 /// Whether Lurus, and not its user, has written the programs of a workload.
 fn is_built_in(cluster: &Cluster, workload: &Workload) -> bool {
     let mut components = cluster.components.iter();
-    let owner = components.find(|own| own.meta().name.value == workload.component);
+    let owner = components.find(|component| component.meta().name.value == workload.component);
     owner.is_some_and(|owner| {
         let kind = owner.kind();
         kind != Service::KIND && BUILT_IN.iter().any(|known| known.manual.kind == kind)

@@ -12,7 +12,7 @@ use std::panic::resume_unwind;
 use std::sync::OnceLock;
 use std::thread;
 
-use crate::check::{self, accept, check_view, left_out};
+use crate::check::{self, accept, check_omitted_rules, check_view};
 use crate::component::{Check, Checked, Cluster, Rule, View};
 use crate::file_tree::{FileTree, TreePath};
 use crate::guarantees::Guarantees;
@@ -21,7 +21,7 @@ use crate::model::Acceptance;
 use crate::plan::Plan;
 use crate::product;
 use crate::report::Report;
-use crate::runbook::Book;
+use crate::runbook::Runbook;
 use crate::settings::Record;
 use crate::targets::{TARGETS, Target};
 
@@ -92,7 +92,7 @@ fn accepted(cluster: &Cluster, result: Result<Compiled, Report>) -> Result<Compi
 
 /// [`compile`], before anything is accepted.
 fn compile_all(cluster: &Cluster, output: Output) -> Result<Compiled, Report> {
-    let whole = Whole {
+    let context = FullCompilation {
         cluster,
         output,
         checked: OnceLock::new(),
@@ -101,7 +101,7 @@ fn compile_all(cluster: &Cluster, output: Output) -> Result<Compiled, Report> {
     let pipelines: Vec<Pipeline<'_>> = targets
         .filter(|target| cluster.is_for(*target))
         .map(|target| Pipeline {
-            whole: &whole,
+            full: &context,
             target,
             planned: OnceLock::new(),
         })
@@ -111,7 +111,7 @@ fn compile_all(cluster: &Cluster, output: Output) -> Result<Compiled, Report> {
             .iter()
             .map(|pipeline| scope.spawn(move || pipeline.rendered()))
             .collect();
-        let of_all = of_all_targets(&whole, &pipelines);
+        let of_all = of_all_targets(&context, &pipelines);
         let of_each: Vec<_> = running
             .into_iter()
             .map(|thread| thread.join().unwrap_or_else(|panic| resume_unwind(panic)))
@@ -136,7 +136,7 @@ fn compile_all(cluster: &Cluster, output: Output) -> Result<Compiled, Report> {
     let plans = plans.collect();
     if output == Output::Files {
         let path = format!("{name}/{}", attributes::NAME);
-        tree.put(path, attributes::file(cluster, &plans));
+        tree.add(path, attributes::file(cluster, &plans));
     }
     Ok(Compiled {
         plans,
@@ -152,20 +152,20 @@ fn compile_all(cluster: &Cluster, output: Output) -> Result<Compiled, Report> {
 /// The output that does not depend on a single target: the book, the guarantees and the record, with those two as values, and all
 /// warnings.
 fn of_all_targets(
-    whole: &Whole<'_>,
+    context: &FullCompilation<'_>,
     pipelines: &[Pipeline<'_>],
 ) -> Result<([FileTree; 3], Record, Guarantees, Report), Report> {
-    let checked = whole
+    let checked = context
         .checked()
-        .map_err(|report| with_disks(whole.cluster, pipelines, report.clone()))?;
+        .map_err(|report| with_disks(context.cluster, pipelines, report.clone()))?;
     let mut report = checked.warnings.clone();
-    let record = Record::of(whole.cluster);
-    let mut book = Book::new(checked);
+    let record = Record::of(context.cluster);
+    let mut runbook = Runbook::new(checked);
     for pipeline in pipelines {
         let (plan, found) = pipeline.planned();
         report.extend(found.clone());
-        if let (Some(plan), false, Output::Files) = (plan, report.has_errors(), whole.output) {
-            book.add(pipeline.target, plan);
+        if let (Some(plan), false, Output::Files) = (plan, report.has_errors(), context.output) {
+            runbook.add(pipeline.target, plan);
         }
     }
     if report.has_errors() {
@@ -176,19 +176,19 @@ fn of_all_targets(
         .filter_map(|one| one.planned().0.as_ref())
         .collect();
     let guarantees = guarantees::derive(checked, &production, &record, &report);
-    check::check_requirements(whole.cluster, &guarantees, &mut report);
+    check::check_requirements(context.cluster, &guarantees, &mut report);
     if report.has_errors() {
         return Err(report);
     }
     let plans = pipelines.iter().filter_map(|one| one.planned().0.as_ref());
     let record = record.without_unused_images(checked, plans);
-    if whole.output == Output::Plans {
+    if context.output == Output::Plans {
         return Ok((Default::default(), record, guarantees, report));
     }
-    let stated = guarantees::tree(whole.cluster, &guarantees);
-    let recorded = record.tree(whole.cluster);
+    let stated = guarantees::tree(context.cluster, &guarantees);
+    let recorded = record.tree(context.cluster);
     Ok((
-        [book.render(), recorded, stated],
+        [runbook.render(), recorded, stated],
         record,
         guarantees,
         report,
@@ -215,14 +215,14 @@ fn with_disks(cluster: &Cluster, pipelines: &[Pipeline<'_>], mut report: Report)
     report
 }
 
-struct Whole<'a> {
+struct FullCompilation<'a> {
     cluster: &'a Cluster,
     output: Output,
     /// The cluster with its check results, computed on first use.
     checked: OnceLock<Result<Checked<'a>, Report>>,
 }
 
-impl<'a> Whole<'a> {
+impl<'a> FullCompilation<'a> {
     /// Runs the checks on first use; other threads wait for the result.
     fn checked(&self) -> Result<&Checked<'a>, &Report> {
         self.checked
@@ -233,7 +233,7 @@ impl<'a> Whole<'a> {
 
 /// The pipeline of one target: from its part of the cluster to its files.
 struct Pipeline<'a> {
-    whole: &'a Whole<'a>,
+    full: &'a FullCompilation<'a>,
     target: &'static dyn Target,
     /// The plan with its findings, computed on first use.
     planned: OnceLock<(Option<Plan>, Report)>,
@@ -244,7 +244,7 @@ impl Pipeline<'_> {
     fn rendered(&self) -> Option<FileTree> {
         let (plan, found) = self.planned();
         let plan = plan.as_ref().filter(|_| !found.has_errors())?;
-        Some(match self.whole.output {
+        Some(match self.full.output {
             Output::Plans => FileTree::default(),
             Output::Files => self.target.render(plan),
         })
@@ -254,7 +254,7 @@ impl Pipeline<'_> {
     /// wait for the result.
     fn planned(&self) -> &(Option<Plan>, Report) {
         self.planned.get_or_init(|| {
-            let cluster = self.whole.cluster;
+            let cluster = self.full.cluster;
             // If a target omits or changes components, its part of the cluster is checked separately.
             let has = cluster.components_on(Some(self.target)).len();
             let mut components = cluster.components.iter();
@@ -262,7 +262,7 @@ impl Pipeline<'_> {
                 && components.any(|component| component.differs_in_development());
             let part = (differs || has < cluster.components.len())
                 .then(|| check_view(&View::on(cluster, self.target)));
-            match (self.whole.checked(), &part) {
+            match (self.full.checked(), &part) {
                 (Err(_), _) => (None, Report::default()),
                 (Ok(_), Some(Err(refused))) => (None, refused.clone()),
                 (Ok(_), Some(Ok(checked))) | (Ok(checked), None) => planned(checked, self.target),
@@ -274,12 +274,12 @@ impl Pipeline<'_> {
 fn planned(checked: &Checked<'_>, target: &dyn Target) -> (Option<Plan>, Report) {
     let plan = lower(checked, target);
     let mut report = check::plan::check(&plan);
-    report.extend(left_out(&checked.site, &checked.declarations));
+    report.extend(check_omitted_rules(&checked.site, &checked.declarations));
     report.extend(target.check(&plan));
     // Several components of one kind have the same rules.
     let components = checked.components.iter();
-    let own = components.flat_map(|component| component.rules());
-    let rules = product::rules().chain(own);
+    let component_rules = components.flat_map(|component| component.rules());
+    let rules = product::rules().chain(component_rules);
     let rules: BTreeMap<&str, &Rule> = rules.map(|rule| (rule.code, rule)).collect();
     let checks = rules.values().map(|rule| rule.check);
     for check in checks.chain(checked.cluster.team_checks()) {

@@ -14,9 +14,9 @@ use crate::model::{RegistryLogin, Setting};
 use crate::plan::condition::Condition;
 use crate::plan::data_secrets::DataSecrets;
 use crate::plan::{
-    self, About, ClientAccess, Comparison, Declared, Details, Edge, Encrypted, Floating,
-    HostService, Plan, Platform, PlatformService, Rotation, Scrape, Secret, StartStep, Workload,
-    missing, sorted,
+    self, ClientAccess, DeclaredGroup, Details, DriftCheck, Edge, EncryptionState, FloatingIp,
+    HostService, Plan, Platform, PlatformService, Rotation, Scrape, ScrapeSubject, Secret,
+    StartStep, Workload, missing, sorted,
 };
 
 /// Lowers a checked cluster for one target. Cannot fail: what cannot be lowered was refused by the checks.
@@ -35,10 +35,10 @@ pub fn lower(checked: &Checked<'_>, target: &dyn Platform) -> Plan {
     let mut encrypted = BTreeMap::new();
     for component in &checked.components {
         let name = &component.meta().name.value;
-        if checked.cluster.speaks(*component) == Speaks::Tls {
+        if checked.cluster.tls_support(*component) == Speaks::Tls {
             let state = checked.site.encryption(name);
             let steps = component.encrypted(&lowering);
-            encrypted.insert(name.clone(), Encrypted { state, ..steps });
+            encrypted.insert(name.clone(), EncryptionState { state, ..steps });
         }
         let mut own = component.lower(&lowering);
         if target.sets_up_hosts() {
@@ -87,7 +87,7 @@ pub fn lower(checked: &Checked<'_>, target: &dyn Platform) -> Plan {
     let declarations = checked.declarations.values();
     let tell_differences = checked.declarations.iter().filter(|(_, declaration)| {
         let mut metrics = declaration.metrics.iter();
-        metrics.any(|metrics| metrics.catalogue.family(Comparison::SERIES).is_some())
+        metrics.any(|metrics| metrics.catalog.family(DriftCheck::SERIES).is_some())
     });
     let ingress = declarations.flat_map(|declaration| &declaration.ingress);
     let operators = checked.cluster.operators.iter();
@@ -111,8 +111,8 @@ pub fn lower(checked: &Checked<'_>, target: &dyn Platform) -> Plan {
         journal: checked.cluster.journal_size(),
         storage_class: checked.cluster.storage_class.clone().map(|set| set.value),
         delegated: lowering.delegated(),
-        stand_ins: lowering.stand_ins(),
-        own_network: target.own_network(&checked.cluster.inventory),
+        fallback_proxies: lowering.fallback_proxies(),
+        member_network: target.member_network(&checked.cluster.inventory),
         shares_addresses: target.shares_addresses(),
         workloads,
         declared: declared(checked),
@@ -135,10 +135,10 @@ pub fn lower(checked: &Checked<'_>, target: &dyn Platform) -> Plan {
         calls: calls(checked),
         operations,
         comparisons,
-        tell_differences: tell_differences.map(|(name, _)| name.clone()).collect(),
+        drift_exporters: tell_differences.map(|(name, _)| name.clone()).collect(),
         rotations,
         encrypted,
-        left_to_platform: left_to_platform(checked),
+        platform_provided: platform_provided(checked),
         conditions: conditions(checked),
         data_secrets: lowering.data_secrets.clone(),
         temporary_logins: details.temporary_logins,
@@ -147,7 +147,7 @@ pub fn lower(checked: &Checked<'_>, target: &dyn Platform) -> Plan {
         probes: details.probes,
         served: lowering.served_details(),
         facts: details.facts,
-        ways_in: details.ways_in,
+        client_routes: details.client_routes,
         data_settings: details.data_settings,
         unknown_workloads: unknown.map(|(name, (origin, _))| (name, origin)).collect(),
     }
@@ -163,7 +163,7 @@ fn calls(checked: &Checked<'_>) -> BTreeMap<Name, BTreeSet<Name>> {
     });
     let calls = callers.filter_map(|component| {
         let name = &component.meta().name.value;
-        let behind = declarations.get(name)?.vital().filter_map(|need| {
+        let behind = declarations.get(name)?.required_needs().filter_map(|need| {
             let server = declarations.get(&need.endpoint.component)?;
             let behind = server.endpoint(&need.endpoint.endpoint)?.behind.as_ref()?;
             Some(&behind.component)
@@ -194,10 +194,11 @@ fn order(checked: &Checked<'_>, workloads: &[Workload]) -> Vec<StartStep> {
 }
 
 /// All floating addresses, including those that the platform moves: names still refer to them.
-fn floating(checked: &Checked<'_>) -> Vec<Floating> {
+fn floating(checked: &Checked<'_>) -> Vec<FloatingIp> {
     let site = &checked.site;
     let left = checked.cluster.components.iter().filter(|component| {
-        site.left_to_platform(&component.meta().name.value) == Some(PlatformService::VirtualAddress)
+        site.platform_provided(&component.meta().name.value)
+            == Some(PlatformService::VirtualAddress)
     });
     let left = left.flat_map(|component| component.declare(site).floating);
     let declarations = checked.declarations.values();
@@ -205,11 +206,11 @@ fn floating(checked: &Checked<'_>) -> Vec<Floating> {
     sorted(own.chain(left))
 }
 
-fn left_to_platform(checked: &Checked<'_>) -> BTreeMap<Name, PlatformService> {
+fn platform_provided(checked: &Checked<'_>) -> BTreeMap<Name, PlatformService> {
     let all = checked.cluster.components.iter();
     all.filter_map(|component| {
         let name = &component.meta().name.value;
-        Some((name.clone(), checked.site.left_to_platform(name)?))
+        Some((name.clone(), checked.site.platform_provided(name)?))
     })
     .collect()
 }
@@ -219,7 +220,7 @@ fn edges(checked: &Checked<'_>, lowering: &Lowering<'_>) -> Vec<Edge> {
     let left = || {
         let all = checked.cluster.components.iter();
         let metas = all.map(|component| (component, &component.meta().name));
-        metas.filter(|(_, name)| checked.site.left_to_platform(&name.value).is_some())
+        metas.filter(|(_, name)| checked.site.platform_provided(&name.value).is_some())
     };
     let absent: Declarations = left()
         .map(|(component, name)| {
@@ -247,14 +248,14 @@ fn scrapes(checked: &Checked<'_>) -> Vec<Scrape> {
             port: metrics.port.clone(),
             path: metrics.path,
             parameters: metrics.parameters.clone(),
-            about: match (&metrics.asks, &metrics.beside) {
-                (Some(asked), _) => About::Asked {
+            about: match (&metrics.probe_target, &metrics.sidecar_of) {
+                (Some(asked), _) => ScrapeSubject::Probed {
                     group: asked.group.clone(),
                     port: asked.port.clone(),
                     scheme: asked.scheme,
                 },
-                (None, Some(beside)) => About::Beside(beside.clone()),
-                (None, None) => About::Itself,
+                (None, Some(beside)) => ScrapeSubject::Colocated(beside.clone()),
+                (None, None) => ScrapeSubject::Itself,
             },
         })
         .collect();
@@ -269,13 +270,13 @@ fn conditions(checked: &Checked<'_>) -> Vec<Condition> {
             component: component.clone(),
             what: survival.what.to_string(),
             of: survival.of.clone(),
-            at_least: survival.at_least,
+            minimum: survival.minimum,
         }));
     }
     conditions
 }
 
-fn declared(checked: &Checked<'_>) -> BTreeMap<Name, Declared> {
+fn declared(checked: &Checked<'_>) -> BTreeMap<Name, DeclaredGroup> {
     let mut declared = BTreeMap::new();
     for component in &checked.components {
         let name = &component.meta().name;
@@ -287,10 +288,10 @@ fn declared(checked: &Checked<'_>) -> BTreeMap<Name, Declared> {
                 let host = checked.site.host(member.host)?;
                 Some((member.name.clone(), (host.name.clone(), member.memory)))
             });
-            let of = Declared {
+            let of = DeclaredGroup {
                 component: name.value.clone(),
                 members: members.collect(),
-                spare: spare(group, &declaration.survival),
+                spare: tolerated_failures(group, &declaration.survival),
                 origin: name.origin.clone(),
             };
             declared.insert(group.name.clone(), of);
@@ -301,7 +302,7 @@ fn declared(checked: &Checked<'_>) -> BTreeMap<Name, Declared> {
 
 /// How many members of a group, in any combination, may be down at once: as many as the strictest condition of the
 /// component and a majority of a quorum allow, and always at least one.
-fn spare(group: &Group, conditions: &[Survival]) -> usize {
+fn tolerated_failures(group: &Group, conditions: &[Survival]) -> usize {
     let members = &group.members;
     let counted = conditions.iter().flat_map(|condition| &condition.of);
     let foreign = missing(counted, members.iter().map(|member| &member.name));
@@ -312,7 +313,7 @@ fn spare(group: &Group, conditions: &[Survival]) -> usize {
         (others < condition.of.len()).then(|| {
             // All other groups count as up: a change affects only this group.
             let own = condition.of.len() - others;
-            own.saturating_sub(condition.at_least.saturating_sub(others))
+            own.saturating_sub(condition.minimum.saturating_sub(others))
         })
     });
     let of_quorum = majority.map(|needed| members.len() - needed);
@@ -331,7 +332,7 @@ fn never_rotated(checked: &Checked<'_>) -> BTreeMap<SecretName, Rotation> {
                 "The description marks this key as never rotated: another key cannot decrypt what the application has stored. Keep a copy of it outside the cluster, because a restored backup needs it too.",
                 "描述中将该密钥标记为永不轮换：其他密钥无法解密应用已保存的数据。请在集群之外另存一份，因为恢复的备份同样需要它。",
             ),
-            turns: Vec::new(),
+            steps: Vec::new(),
         };
         (secret.clone(), rotation)
     });
@@ -342,7 +343,7 @@ fn data_secrets(checked: &Checked<'_>, rotations: &BTreeMap<SecretName, Rotation
     let variable = |secret: &SecretName| secret.env_name().to_string();
     let is_fixed = |secret: &&SecretName| {
         let rotation = rotations.get(*secret);
-        rotation.is_none_or(|rotation| rotation.turns.is_empty())
+        rotation.is_none_or(|rotation| rotation.steps.is_empty())
     };
     let mut found = DataSecrets::default();
     let of_components = checked.declarations.values().flat_map(|own| &own.keys);
@@ -365,7 +366,7 @@ fn data_secrets(checked: &Checked<'_>, rotations: &BTreeMap<SecretName, Rotation
 fn secrets(checked: &Checked<'_>, logins: &[Setting<RegistryLogin>]) -> Vec<Secret> {
     let cluster = &checked.cluster.name.value;
     let key = |name: &SecretName| checked.cluster.keys.get(name);
-    let own = checked.cluster.secrets.iter().map(|secret| Secret {
+    let cluster_secrets = checked.cluster.secrets.iter().map(|secret| Secret {
         name: secret.value.clone(),
         purpose: Words::new("declared by the cluster", "由集群声明"),
         given: checked.cluster.given.get(&secret.value).cloned(),
@@ -406,7 +407,10 @@ fn secrets(checked: &Checked<'_>, logins: &[Setting<RegistryLogin>]) -> Vec<Secr
             origin: origin.clone(),
         }
     });
-    let mut secrets: Vec<Secret> = own.chain(of_components).chain(passwords).collect();
+    let mut secrets: Vec<Secret> = cluster_secrets
+        .chain(of_components)
+        .chain(passwords)
+        .collect();
     secrets.sort();
     secrets
 }

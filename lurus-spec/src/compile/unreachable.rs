@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use crate::component::{Checked, Declaration};
 use crate::literal::Name;
-use crate::plan::client_access::Unreachable;
+use crate::plan::client_access::UnreachableStore;
 
-pub(super) fn unreachable(checked: &Checked<'_>) -> Vec<Unreachable> {
+pub(super) fn unreachable(checked: &Checked<'_>) -> Vec<UnreachableStore> {
     let components = checked.cluster.components.iter();
     let backups = components.filter(|component| !component.backs_up().is_empty());
     let backups = BTreeSet::from_iter(backups.map(|component| &component.meta().name.value));
@@ -16,38 +16,48 @@ pub(super) fn unreachable(checked: &Checked<'_>) -> Vec<Unreachable> {
     };
 
     let mut reached = BTreeSet::new();
-    let open = declared().filter(|(_, own)| !own.ingress.is_empty());
+    let open = declared().filter(|(_, declaration)| !declaration.ingress.is_empty());
     let mut next = Vec::from_iter(open.map(|(name, _)| name));
-    for (name, client) in declared().filter(|(name, own)| behind(name, own).is_empty()) {
+    for (name, client) in
+        declared().filter(|(name, declaration)| behind(name, declaration).is_empty())
+    {
         let needed = client.needs.iter().map(|need| &need.endpoint.component);
         next.extend(needed.filter(|other| *other != name));
     }
     while let Some(name) = next.pop() {
         if reached.insert(name) {
-            let own = checked.declarations.get(name);
-            next.extend(own.into_iter().flat_map(|own| behind(name, own)));
+            let declaration = checked.declarations.get(name);
+            next.extend(
+                declaration
+                    .into_iter()
+                    .flat_map(|declaration| behind(name, declaration)),
+            );
         }
     }
 
-    let stores = declared().filter(|(name, own)| {
-        let mut endpoints = own.endpoints.iter();
+    let stores = declared().filter(|(name, declaration)| {
+        let mut endpoints = declaration.endpoints.iter();
         let has_login = endpoints.any(|one| one.login.is_some() && one.group().is_some());
-        has_login && behind(name, own).is_empty() && !reached.contains(name)
+        has_login && behind(name, declaration).is_empty() && !reached.contains(name)
     });
     let found = stores.map(|(store, _)| {
-        let proxy = declared().find(|(name, own)| behind(name, own).contains(&store));
-        Unreachable {
+        let proxy =
+            declared().find(|(name, declaration)| behind(name, declaration).contains(&store));
+        UnreachableStore {
             store: store.clone(),
-            entrance: proxy.map_or(store, |(name, _)| name).clone(),
+            entry_point: proxy.map_or(store, |(name, _)| name).clone(),
         }
     });
     found.collect()
 }
 
 /// The other components to which a proxy forwards its clients.
-fn behind<'d>(name: &Name, own: &'d Declaration) -> Vec<&'d Name> {
-    let fronted = own.fronts.iter().map(|front| &front.endpoint);
-    let balanced = own.endpoints.iter().filter_map(|one| one.behind.as_ref());
+fn behind<'d>(name: &Name, declaration: &'d Declaration) -> Vec<&'d Name> {
+    let fronted = declaration.fronts.iter().map(|front| &front.endpoint);
+    let balanced = declaration
+        .endpoints
+        .iter()
+        .filter_map(|one| one.behind.as_ref());
     let all = fronted.chain(balanced).map(|endpoint| &endpoint.component);
     all.filter(|other| *other != name).collect()
 }

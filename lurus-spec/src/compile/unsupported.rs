@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use crate::component::{Cluster, name_of};
 use crate::literal::Name;
 use crate::model::{Omitted, SettingRecord, TargetFeature};
-use crate::plan::{HostService, Kind, Platform, Said, Unsupported, Workload};
+use crate::plan::{HostService, Kind, OptionUse, Platform, Unsupported, Workload};
 use crate::report::Origin;
 use crate::targets::TARGETS;
 
@@ -53,7 +53,7 @@ pub(super) fn unsupported(
         for service in host_services {
             let component = &service.component;
             let what = Omitted::Component(component.clone());
-            missing.say(what, None, component.as_str(), &service.member.origin);
+            missing.record(what, None, component.as_str(), &service.member.origin);
         }
     }
     let mut accepted: BTreeMap<&Omitted, &Origin> = cluster.omitted_on(target).collect();
@@ -63,7 +63,7 @@ pub(super) fn unsupported(
         .map(|(what, said)| Unsupported {
             on: target.name(),
             accepted: accepted.remove(&what).cloned(),
-            asked: is_asked(cluster, &what, target),
+            needs_acceptance: needs_acceptance(cluster, &what, target),
             what,
             said: said.into_values().collect(),
         })
@@ -73,7 +73,7 @@ pub(super) fn unsupported(
         what: what.clone(),
         said: Vec::new(),
         accepted: Some(origin.clone()),
-        asked: false,
+        needs_acceptance: false,
     }));
     unsupported.sort_by(|a, b| a.what.cmp(&b.what));
     unsupported
@@ -84,7 +84,7 @@ pub(super) fn unsupported(
 /// Every cluster has hosts and networks, and is also generated for targets without them, so authors have no choice
 /// there. But a setting that no target supports has no effect at all, so one of the targets asks the author to accept
 /// that.
-fn is_asked(cluster: &Cluster, what: &Omitted, target: &dyn Platform) -> bool {
+fn needs_acceptance(cluster: &Cluster, what: &Omitted, target: &dyn Platform) -> bool {
     match what {
         Omitted::Component(_) => true,
         Omitted::TargetFeature(ability) => {
@@ -101,11 +101,11 @@ fn is_asked(cluster: &Cluster, what: &Omitted, target: &dyn Platform) -> bool {
 ///
 /// Only members with data, and those of the group with the component's name, count. Helpers such as exporters reach
 /// them over the network from any of their hosts, and the description does not place them.
-fn moves(component: &Name, own: &[&Workload]) -> bool {
+fn moves(component: &Name, workloads: &[&Workload]) -> bool {
     let stays = |workload: &Workload| !workload.volumes.is_empty() || workload.is_of_hosts();
     let are_members = |workload: &Workload| stays(workload) || &workload.name == component;
-    let has_members = own.iter().any(|workload| are_members(workload));
-    own.iter().any(|workload| {
+    let has_members = workloads.iter().any(|workload| are_members(workload));
+    workloads.iter().any(|workload| {
         let mut neighbours = workload.members.windows(2);
         (are_members(workload) || !has_members)
             && !stays(workload)
@@ -116,20 +116,35 @@ fn moves(component: &Name, own: &[&Workload]) -> bool {
 /// The settings that need a missing feature, by option.
 struct Missing<'a> {
     target: &'a dyn Platform,
-    found: BTreeMap<Omitted, BTreeMap<Option<&'static str>, Said>>,
+    found: BTreeMap<Omitted, BTreeMap<Option<&'static str>, OptionUse>>,
 }
 
 impl Missing<'_> {
     fn of_cluster(&mut self, cluster: &Cluster) {
-        let own = cluster.name.value.as_str();
+        let cluster_name = cluster.name.value.as_str();
         for claim in &cluster.survives {
-            self.need(TargetFeature::Hosts, "survives", own, &claim.origin);
+            self.need(
+                TargetFeature::Hosts,
+                "survives",
+                cluster_name,
+                &claim.origin,
+            );
         }
         if let Some(network) = &cluster.network {
-            self.need(TargetFeature::Networks, "network", own, &network.origin);
+            self.need(
+                TargetFeature::Networks,
+                "network",
+                cluster_name,
+                &network.origin,
+            );
         }
         for network in &cluster.operators {
-            self.need(TargetFeature::Operators, "operators", own, &network.origin);
+            self.need(
+                TargetFeature::Operators,
+                "operators",
+                cluster_name,
+                &network.origin,
+            );
         }
         for host in cluster.inventory.hosts() {
             let name = host.name.as_str();
@@ -153,15 +168,19 @@ impl Missing<'_> {
     /// honour references to other components.
     fn of_platform(&mut self, cluster: &Cluster) {
         for component in &cluster.components {
-            if cluster.left_to(self.target, component.as_ref()).is_none() {
+            if cluster
+                .delegated_to(self.target, component.as_ref())
+                .is_none()
+            {
                 continue;
             }
             let name = name_of(component.as_ref());
             for set in component.settings() {
-                let mut own = component.manual().options.iter();
-                if own.any(|option| option.name == set.option && option.is_own_way()) {
+                let mut options = component.manual().options.iter();
+                if options.any(|option| option.name == set.option && option.is_lost_on_delegation())
+                {
                     let what = Omitted::Component(name.clone());
-                    self.say(what, Some(set.option), name.as_str(), &set.origin);
+                    self.record(what, Some(set.option), name.as_str(), &set.origin);
                 }
             }
         }
@@ -169,19 +188,19 @@ impl Missing<'_> {
 
     fn need(&mut self, ability: TargetFeature, option: &'static str, of: &str, origin: &Origin) {
         if !self.target.has(ability) {
-            self.say(Omitted::TargetFeature(ability), Some(option), of, origin);
+            self.record(Omitted::TargetFeature(ability), Some(option), of, origin);
         }
     }
 
-    fn say(&mut self, what: Omitted, option: Option<&'static str>, of: &str, origin: &Origin) {
+    fn record(&mut self, what: Omitted, option: Option<&'static str>, of: &str, origin: &Origin) {
         let options = self.found.entry(what).or_default();
-        let said = options.entry(option).or_insert_with(|| Said {
+        let unsupported_option = options.entry(option).or_insert_with(|| OptionUse {
             option,
             of: Vec::new(),
             origin: origin.clone(),
         });
-        if said.of.last().is_none_or(|last| last != of) {
-            said.of.push(of.to_owned());
+        if unsupported_option.of.last().is_none_or(|last| last != of) {
+            unsupported_option.of.push(of.to_owned());
         }
     }
 }

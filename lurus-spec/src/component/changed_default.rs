@@ -70,7 +70,7 @@ const JOURNAL: ChangedDefault = ChangedDefault {
     needs_consent: false,
 };
 
-const BOOK: ChangedDefault = ChangedDefault {
+const RUNBOOK: ChangedDefault = ChangedDefault {
     option: "book",
     since: "0.8.0",
     before: "English, Chinese",
@@ -83,7 +83,7 @@ const BOOK: ChangedDefault = ChangedDefault {
 impl Cluster {
     /// The cluster's own statements whose default a release has changed, each with what its change costs.
     pub(crate) fn changed_defaults(&self) -> Vec<(ChangedDefault, Option<OptionCost>)> {
-        let mut all = vec![(JOURNAL, Some(OptionCost::Recreate)), (BOOK, None)];
+        let mut all = vec![(JOURNAL, Some(OptionCost::Recreate)), (RUNBOOK, None)];
         let tls = (TLS, Some(OptionCost::Procedure));
         all.extend(self.encryption.is_none().then_some(tls));
         all.extend(self.lost_connection_files().map(|default| (default, None)));
@@ -92,11 +92,11 @@ impl Cluster {
 
     /// Concerns the components that give their programs variables, unless the description asks for their files.
     fn lost_connection_files(&self) -> Option<ChangedDefault> {
-        let asked = self.with_connection_files();
+        let requested = self.with_connection_files();
         let all = self.components.iter();
         let with_variables = all.filter(|one| !one.values().is_empty());
         let names = with_variables.map(|one| name_of(one.as_ref()));
-        let first = names.filter(|name| !asked.contains(*name)).min()?;
+        let first = names.filter(|name| !requested.contains(*name)).min()?;
         let variable = first.as_str().replace('-', "_");
         Some(ChangedDefault {
             option: "without_connection_files",

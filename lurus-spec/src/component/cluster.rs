@@ -10,7 +10,7 @@ use crate::localization::{Language, Words};
 use crate::model::{
     Accepted, ComponentRef, Described, Encryption, HostRef, Identity, ImageRef, Inventory, Key,
     Loss, LossReason, Meta, NetworkRef, Omitted, Prefix, Recovery, Refused, RegistryLogin,
-    RegistryUser, Setting, accept_meant, set_once,
+    RegistryUser, Setting, accept_corrected, set_once,
 };
 use crate::plan::{Platform, PlatformService};
 use crate::report::Origin;
@@ -66,7 +66,7 @@ pub struct Cluster {
     /// What is left out on a target: a component or a feature, and the target.
     pub omitted: Vec<(Omitted, Setting<Name>)>,
     /// Components that stay on a target whose platform provides the same service itself: the component, and the target.
-    pub kept: Vec<(Name, Setting<Name>)>,
+    pub retained_components: Vec<(Name, Setting<Name>)>,
     /// Targets with metrics collectors that are not part of the cluster: the target, and the namespace of the
     /// collectors.
     pub monitors: Vec<(Setting<Name>, Name)>,
@@ -92,7 +92,7 @@ pub struct Cluster {
     /// plaintext is no error.
     pub is_variant: bool,
     /// By component and member, the former host on which a pass of a move keeps it.
-    pub(crate) held: BTreeMap<Name, BTreeMap<Name, HostRef>>,
+    pub(crate) pinned: BTreeMap<Name, BTreeMap<Name, HostRef>>,
     /// The components, in the order in which they were added. The order has no effect.
     pub components: Vec<Box<dyn Component>>,
     /// Texts that the cluster's own setters rejected.
@@ -138,7 +138,7 @@ impl Cluster {
             without_connection_files: None,
             connection_files: Vec::new(),
             omitted: Vec::new(),
-            kept: Vec::new(),
+            retained_components: Vec::new(),
             monitors: Vec::new(),
             accepted: Vec::new(),
             development: false,
@@ -150,7 +150,7 @@ impl Cluster {
             rules: Vec::new(),
             requirements: Vec::new(),
             is_variant: false,
-            held: BTreeMap::new(),
+            pinned: BTreeMap::new(),
             components: Vec::new(),
             refused: std::mem::take(&mut meta.refused),
         }
@@ -186,7 +186,7 @@ impl Cluster {
         value: impl Into<Input<T>>,
     ) -> Option<Setting<T>> {
         let origin = Origin::caller();
-        let value = accept_meant(&mut self.refused, option, value.into(), origin.clone())?;
+        let value = accept_corrected(&mut self.refused, option, value.into(), origin.clone())?;
         Some(Setting::new(value, origin))
     }
 
@@ -303,7 +303,7 @@ impl Cluster {
     }
 
     /// What the programs of a component can do with TLS.
-    pub(crate) fn speaks(&self, component: &dyn Component) -> Speaks {
+    pub(crate) fn tls_support(&self, component: &dyn Component) -> Speaks {
         let mut plain = self.without_tls.iter();
         match plain.any(|set| &set.value == name_of(component)) {
             true => Speaks::Plain,
@@ -315,11 +315,11 @@ impl Cluster {
     fn store(&self, name: &Name) -> Option<&dyn Component> {
         let mut all = self.components.iter().map(AsRef::as_ref);
         let component = all.find(|component| name_of(*component) == name)?;
-        (self.speaks(component) == Speaks::Tls).then_some(component)
+        (self.tls_support(component) == Speaks::Tls).then_some(component)
     }
 
     /// The statement that decides the encryption of a component; `None` if the default does, or if the component cannot serve TLS.
-    pub(crate) fn encryption_said(&self, name: &Name) -> Option<&Setting<Encryption>> {
+    pub(crate) fn explicit_encryption(&self, name: &Name) -> Option<&Setting<Encryption>> {
         let needs_tls = self.store(name)?.is_open_without_tls();
         let of_all = self.encryption.as_ref();
         let of_all = of_all.filter(|set| !(needs_tls && set.value.allows_plain()));
@@ -329,8 +329,8 @@ impl Cluster {
     /// How far a component serves TLS; `None` if it cannot.
     pub(crate) fn encryption_at(&self, name: &Name) -> Option<Encryption> {
         self.store(name)?;
-        let said = self.encryption_said(name);
-        Some(said.map_or_default(|said| said.value))
+        let declared = self.explicit_encryption(name);
+        Some(declared.map_or_default(|declared| declared.value))
     }
 
     /// Requires that every component keeps serving after this failure. The compiler tries every
@@ -442,8 +442,8 @@ impl Cluster {
 
     /// The components whose connection files are written.
     pub(crate) fn with_connection_files(&self) -> BTreeSet<Name> {
-        let asked = self.connection_files.iter();
-        asked.map(|set| set.value.clone()).collect()
+        let requested = self.connection_files.iter();
+        requested.map(|set| set.value.clone()).collect()
     }
 
     /// Lets a Prometheus outside the cluster discover and scrape its metrics on a target, as the Prometheus operator
@@ -644,7 +644,7 @@ impl Cluster {
     /// Declares a generated key, and returns it for `.env(…)`: `cluster.key("n8n-key", Key::hex(64))`.
     #[track_caller]
     pub fn key(&mut self, name: impl Into<Input<SecretName>>, key: Key) -> Value {
-        if let Some(why) = key.form.and_then(|form| form.unfit()) {
+        if let Some(why) = key.form.and_then(|form| form.validation_error()) {
             self.refused.push(Refused {
                 option: "key",
                 text: key.to_string(),
@@ -754,7 +754,8 @@ impl Cluster {
         target: impl Into<Input<Name>>,
     ) -> &mut Self {
         if let Some(target) = self.checked("keep", target) {
-            self.kept.push((component.name().clone(), target));
+            self.retained_components
+                .push((component.name().clone(), target));
         }
         self
     }
@@ -777,7 +778,7 @@ impl Cluster {
                 let name = &component.meta().name.value;
                 let mut omitted = self.omitted_on(target);
                 omitted.any(|(what, _)| matches!(what, Omitted::Component(of) if of == name))
-                    || self.left_to(target, component).is_some()
+                    || self.delegated_to(target, component).is_some()
             })
         };
         let all = self.components.iter().map(AsRef::as_ref);
@@ -786,21 +787,21 @@ impl Cluster {
 
     /// The service that the target's platform provides in place of a component; `None` if the component is kept, or is
     /// left out for another reason.
-    pub(crate) fn left_to(
+    pub(crate) fn delegated_to(
         &self,
         target: &dyn Platform,
         component: &dyn Component,
     ) -> Option<PlatformService> {
         component.platform_service().filter(|duty| {
             target.platform_services().contains(duty)
-                && !self.keeps(target, &component.meta().name.value)
+                && !self.is_retained(target, &component.meta().name.value)
         })
     }
 
     /// True when a component stays on a target whose platform provides the same service itself.
-    fn keeps(&self, target: &dyn Platform, component: &Name) -> bool {
-        let mut kept = self.kept.iter();
-        kept.any(|(of, on)| of == component && on.value.as_str() == target.name())
+    fn is_retained(&self, target: &dyn Platform, component: &Name) -> bool {
+        let mut retained_targets = self.retained_components.iter();
+        retained_targets.any(|(of, on)| of == component && on.value.as_str() == target.name())
     }
 
     /// Adds a component and returns its reference. Pass the reference to components that need it.

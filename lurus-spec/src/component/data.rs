@@ -53,14 +53,14 @@ pub struct Files {
 pub enum Means {
     /// PostgreSQL servers archive their WAL continuously with pgBackRest. Each group has its own
     /// stanza.
-    Archive(Vec<Archived>),
+    Archive(Vec<WalArchiveGroup>),
     /// A program takes a backup on a schedule.
     Program(Copier),
 }
 
 /// A group of PostgreSQL servers of which any may be the primary.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Archived {
+pub struct WalArchiveGroup {
     /// The group, and the name of its stanza.
     pub group: Name,
     /// The port on which a member serves its files.

@@ -7,15 +7,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::component::monitoring::{
-    Dashboard, DrawnQuery, Metrics, Observer, RuleGroup, WrittenRule, WrittenRules,
+    CustomQuery, CustomRule, CustomRules, Dashboard, Metrics, Observer, RuleGroup,
 };
 use crate::component::{
-    Account, Call, Cluster, Component, Data, Edge, EdgeOptions, Endpoint, EndpointRef, name_of,
+    Account, Cluster, Component, Data, Edge, EdgeOptions, Endpoint, EndpointRef,
+    OutboundConnection, name_of,
 };
 use crate::literal::{DomainName, Name, Port, SecretName, Size};
 use crate::localization::Words;
 use crate::model::{Encryption, Host, HostRef, Identity, Inventory, Meta, NetworkRef, Prefix};
-use crate::plan::{Floating, Ingress, Platform, PlatformService, PortName, Probe};
+use crate::plan::{FloatingIp, Ingress, Platform, PlatformService, PortName, Probe};
 use crate::report::Origin;
 
 /// The parts of the cluster that a component can see while it declares itself.
@@ -37,7 +38,7 @@ pub struct Site<'a> {
     pub monitored: bool,
     /// True when a component exports the results that are written to files on hosts, such as the
     /// result of a task.
-    pub hosts_told: bool,
+    pub exports_host_metrics: bool,
     /// The description, for questions about other components.
     pub(crate) described: &'a Cluster,
     /// The target platform when the view is of one target; `None` when it is of the cluster as described.
@@ -80,21 +81,21 @@ pub struct Declaration {
     /// keep their addresses.
     pub pins: Vec<EndpointRef>,
     /// Virtual IP addresses, which move between hosts with the member that serves them.
-    pub floating: Vec<Floating>,
+    pub floating: Vec<FloatingIp>,
     /// Connections into the component from outside the cluster.
     pub ingress: Vec<Ingress>,
     /// Connections to addresses outside the cluster, besides the endpoints in `needs`.
-    pub calls: Vec<Call>,
+    pub calls: Vec<OutboundConnection>,
     /// Where its metrics can be scraped.
     pub metrics: Vec<Metrics>,
     /// Recording rules and alerts over its metrics.
     pub rule_groups: Vec<RuleGroup>,
     /// Rule files that the team wrote, over the metrics of any component.
-    pub written_rules: Vec<WrittenRules>,
+    pub custom_rules: Vec<CustomRules>,
     /// Dashboard panels over its metrics.
     pub dashboards: Vec<Dashboard>,
     /// Queries of dashboards that the team supplied, over the metrics of any component.
-    pub drawn: Vec<DrawnQuery>,
+    pub custom_queries: Vec<CustomQuery>,
     /// Its groups that connect to other components to observe them.
     pub observers: Vec<Observer>,
     /// Secrets that belong to it. `cargo xtask secrets` creates them.
@@ -183,7 +184,7 @@ pub struct Group {
     /// True for per-host agents such as node-exporter: one per host, never moved to another.
     pub of_hosts: bool,
     /// How to give the group more members, for advice in findings.
-    pub more: More,
+    pub scale_out: ScaleOut,
     /// True when other members must address its members by a name with a dot in it, on every
     /// target. Some programs, such as Erlang, treat names without a dot differently. IP addresses
     /// have dots anyway; on `local`, members are otherwise addressed by a single word.
@@ -192,7 +193,7 @@ pub struct Group {
 
 /// How a group gets more members.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum More {
+pub enum ScaleOut {
     /// Place it on more hosts.
     WithHosts,
     /// The author must describe it differently. The text is the advice: "use a `RedisCluster`".
@@ -284,7 +285,7 @@ pub struct Survival {
     /// The members that are counted.
     pub of: Vec<Name>,
     /// How many of them must be alive.
-    pub at_least: usize,
+    pub minimum: usize,
 }
 
 impl Survival {
@@ -293,18 +294,18 @@ impl Survival {
         Self {
             what: what.into(),
             of: of.into_iter().collect(),
-            at_least: 1,
+            minimum: 1,
         }
     }
 
     /// More than half of these members.
     pub fn majority(what: impl Into<Words>, of: impl IntoIterator<Item = Name>) -> Self {
         let of: Vec<Name> = of.into_iter().collect();
-        let at_least = of.len() / 2 + 1;
+        let minimum = of.len() / 2 + 1;
         Self {
             what: what.into(),
             of,
-            at_least,
+            minimum,
         }
     }
 }
@@ -331,8 +332,8 @@ impl<'a> Site<'a> {
 
     /// The network on which a component listens.
     pub fn network_of(&self, meta: &Meta) -> Option<NetworkRef> {
-        let own = meta.network.as_ref().map(|network| network.value);
-        own.or(self.network)
+        let custom_network = meta.network.as_ref().map(|network| network.value);
+        custom_network.or(self.network)
     }
 
     /// How far a component serves TLS: [`Encryption::Off`] for one that cannot.
@@ -369,11 +370,11 @@ impl<'a> Site<'a> {
 
     /// The service that the platform provides in place of this component, if the component is left out. Whatever needs
     /// the component must then use the platform's service.
-    pub(crate) fn left_to_platform(&self, component: &Name) -> Option<PlatformService> {
+    pub(crate) fn platform_provided(&self, component: &Name) -> Option<PlatformService> {
         let TargetView { cluster, platform } = self.platform?;
         let mut all = cluster.components.iter();
         let component = all.find(|other| &other.meta().name.value == component)?;
-        cluster.left_to(platform, component.as_ref())
+        cluster.delegated_to(platform, component.as_ref())
     }
 
     /// True when the platform provides this service itself.
@@ -418,7 +419,7 @@ pub fn place(
 /// queries. The memory limit that the author sets on the component does not apply to these members.
 ///
 /// Members are named `<group>-<n>`, as in [`place`].
-pub fn place_beside(
+pub fn place_sidecars(
     meta: &Meta,
     site: &Site<'_>,
     group: &Name,
@@ -491,7 +492,7 @@ pub(crate) fn place_on(
 /// Places the single run of a task on the component's first host.
 pub fn place_task(meta: &Meta, site: &Site<'_>, task: &Name) -> Vec<GroupMember> {
     let first = meta.hosts().iter().copied().take(1);
-    let mut members = place_beside(meta, site, task, first, TASK_MEMORY, &[]);
+    let mut members = place_sidecars(meta, site, task, first, TASK_MEMORY, &[]);
     for member in &mut members {
         member.name = task.clone();
     }
@@ -523,7 +524,7 @@ impl Group {
             on_host: false,
             of_hosts: false,
             full_names: false,
-            more: More::WithHosts,
+            scale_out: ScaleOut::WithHosts,
         }
     }
 
@@ -545,14 +546,14 @@ impl Declaration {
     }
 
     /// The needs without which the component fails: all except the optional ones.
-    pub(crate) fn vital(&self) -> impl Iterator<Item = &Need> {
+    pub(crate) fn required_needs(&self) -> impl Iterator<Item = &Need> {
         let needs = self.needs.iter();
         needs.filter(|need| !self.optional.contains(&need.endpoint))
     }
 
     /// The rules in all rule files that the team wrote.
-    pub(crate) fn written(&self) -> impl Iterator<Item = &WrittenRule> {
-        let rules = self.written_rules.iter().flat_map(WrittenRules::rules);
+    pub(crate) fn custom_rules(&self) -> impl Iterator<Item = &CustomRule> {
+        let rules = self.custom_rules.iter().flat_map(CustomRules::rules);
         rules.map(|(_, rule)| rule)
     }
 

@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::component::{EndpointRef, HandedOn};
+use crate::component::{EndpointRef, ForwardedRoute};
 use crate::literal::{DomainName, Duration, Name, Port};
 use crate::plan::Access;
 use crate::report::Origin;
@@ -38,7 +38,7 @@ pub struct ServedName {
     /// The name of the certificate for it. The operator provides its files under this name.
     pub certificate: Name,
     /// Where requests for the name go. If several routes match a request, the one with the longest path is used.
-    pub routes: Vec<HandedOn>,
+    pub routes: Vec<ForwardedRoute>,
     /// Where it was described.
     pub origin: Origin,
 }

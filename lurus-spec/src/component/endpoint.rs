@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use crate::component::{Part, Value};
 use crate::literal::{AbsPath, Duration, Name, SecretName};
 use crate::model::{ComponentRef, Encryption, Setting};
-use crate::plan::{PortName, Remote, RoleHolder, Tls, checked};
+use crate::plan::{ExternalServer, PortName, RoleHolder, Tls, checked};
 use crate::report::Origin;
 
 /// An endpoint that a component offers.
@@ -19,7 +19,7 @@ pub struct Endpoint {
     /// The protocol, named as in its standard.
     pub protocol: &'static str,
     /// The group or the outside address that serves it.
-    pub served: Served,
+    pub served: ServedBy,
     /// How clients reach the members behind it.
     pub reach: Reach,
     /// The login that clients use; `None` when no login is needed.
@@ -43,20 +43,20 @@ pub struct Endpoint {
     /// Whether each transaction of a client may get another connection to the endpoint behind it.
     pub pools_transactions: bool,
     /// Where it forwards requests; empty when it answers them itself.
-    pub hands_on: Vec<HandedOn>,
+    pub hands_on: Vec<ForwardedRoute>,
     /// How the traffic between clients and the endpoint is protected.
     pub transport: Transport,
     /// The port for clients without TLS support, while it is open and differs from that of
     /// `served`.
-    pub plain_port: Option<PortName>,
+    pub plaintext_port: Option<PortName>,
     /// How a platform that routes clients to roles can find the member that holds this role; `None` when only a proxy
     /// in front can find out.
-    pub held: Option<RoleHolder>,
+    pub role_holder: Option<RoleHolder>,
 }
 
 /// What serves an endpoint.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Served {
+pub enum ServedBy {
     /// A group of the component, on one of its ports.
     ByGroup {
         /// The group.
@@ -65,7 +65,7 @@ pub enum Served {
         port: PortName,
     },
     /// A server outside the cluster. Only its address is known.
-    Outside(Remote),
+    External(ExternalServer),
 }
 
 /// How members behind an endpoint are reached.
@@ -84,7 +84,7 @@ pub enum Reach {
 pub enum Transport {
     /// Not encrypted: anyone on the network path can read it.
     #[default]
-    Plain,
+    Plaintext,
     /// Encrypted, but the server's certificate is not verified.
     Encrypted,
     /// Encrypted, and the server must present a valid certificate for its name.
@@ -102,7 +102,7 @@ impl Transport {
             true => Self::Verified {
                 authorities: Some(checked(Tls::AUTHORITY)),
             },
-            false => Self::Plain,
+            false => Self::Plaintext,
         }
     }
 
@@ -123,16 +123,25 @@ impl Endpoint {
         reach: Reach,
     ) -> Self {
         let port = port.into();
-        let served = Served::ByGroup { group, port };
+        let served = ServedBy::ByGroup { group, port };
         Self::served(name.into(), protocol, served, reach)
     }
 
     /// An endpoint outside the cluster, without a login or a connection limit.
-    pub fn outside(name: impl Into<PortName>, protocol: &'static str, remote: Remote) -> Self {
-        Self::served(name.into(), protocol, Served::Outside(remote), Reach::Any)
+    pub fn outside(
+        name: impl Into<PortName>,
+        protocol: &'static str,
+        remote: ExternalServer,
+    ) -> Self {
+        Self::served(
+            name.into(),
+            protocol,
+            ServedBy::External(remote),
+            Reach::Any,
+        )
     }
 
-    fn served(name: PortName, protocol: &'static str, served: Served, reach: Reach) -> Self {
+    fn served(name: PortName, protocol: &'static str, served: ServedBy, reach: Reach) -> Self {
         Self {
             name,
             protocol,
@@ -148,9 +157,9 @@ impl Endpoint {
             behind: None,
             pools_transactions: false,
             hands_on: Vec::new(),
-            transport: Transport::Plain,
-            plain_port: None,
-            held: None,
+            transport: Transport::Plaintext,
+            plaintext_port: None,
+            role_holder: None,
         }
     }
 
@@ -159,9 +168,9 @@ impl Endpoint {
     /// [`Transport::of`] instead.
     #[must_use]
     pub fn with_tls_port(mut self, state: Encryption, tls_port: impl Into<PortName>) -> Self {
-        if let (true, Served::ByGroup { port, .. }) = (state.is_used(), &mut self.served) {
+        if let (true, ServedBy::ByGroup { port, .. }) = (state.is_used(), &mut self.served) {
             let plain = std::mem::replace(port, tls_port.into());
-            self.plain_port = state.allows_plain().then_some(plain);
+            self.plaintext_port = state.allows_plain().then_some(plain);
             self.transport = Transport::of(state);
         }
         self
@@ -169,7 +178,7 @@ impl Endpoint {
 
     /// The member that holds the role, if the description fixes it; `None` when the members elect it at run time.
     pub(crate) fn holder(&self) -> Option<&Name> {
-        match self.held.as_ref()? {
+        match self.role_holder.as_ref()? {
             RoleHolder::By(member) => Some(member),
             RoleHolder::Lock(_) | RoleHolder::Following(_) | RoleHolder::All => None,
         }
@@ -183,21 +192,21 @@ impl Endpoint {
     /// The group and port that serve it; `None` when it is outside the cluster.
     pub fn group(&self) -> Option<(&Name, &PortName)> {
         match &self.served {
-            Served::ByGroup { group, port } => Some((group, port)),
-            Served::Outside(_) => None,
+            ServedBy::ByGroup { group, port } => Some((group, port)),
+            ServedBy::External(_) => None,
         }
     }
 }
 
 /// Requests that an endpoint forwards. If several entries match a request, the one with the longest path is used.
 #[derive(Clone, Debug)]
-pub struct HandedOn {
+pub struct ForwardedRoute {
     /// The prefix of the paths of these requests.
     pub path: String,
     /// The endpoint that answers them.
     pub to: EndpointRef,
     /// The longest time that these requests may wait for more of a response, and where that was set.
-    pub patience: Setting<Duration>,
+    pub idle_timeout: Setting<Duration>,
     /// Where it was described.
     pub origin: Origin,
 }
@@ -219,12 +228,12 @@ pub struct Account {
     /// The user and its password.
     pub login: Login,
     /// What the user may do.
-    pub right: Right,
+    pub privilege: Privilege,
 }
 
 /// What the user of an [`Account`] may do.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Right {
+pub enum Privilege {
     /// Look up the credentials of other users.
     Passwords,
 }

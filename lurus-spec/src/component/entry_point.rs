@@ -12,7 +12,7 @@ use crate::plan::PortName;
 
 /// A port of a group at which clients of an endpoint can connect.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Entrance<'a> {
+pub(crate) struct EntryPoint<'a> {
     pub(crate) component: &'a Name,
     pub(crate) group: &'a Group,
     pub(crate) port: &'a PortName,
@@ -20,22 +20,22 @@ pub(crate) struct Entrance<'a> {
 
 /// Where the members of one group connect.
 #[derive(Clone, Debug)]
-pub(crate) enum Way<'a> {
+pub(crate) enum ProxyChoice<'a> {
     /// Each to the first of these groups that has a member on its own host. Never empty.
-    Beside(Vec<Entrance<'a>>),
+    Colocated(Vec<EntryPoint<'a>>),
     /// To any member of this group, because some of them have none on their own host.
-    Distant {
-        entrance: Entrance<'a>,
+    Remote {
+        entry_point: EntryPoint<'a>,
         /// The hosts that lack one.
         unserved: BTreeSet<HostRef>,
         /// The group that would serve all of them, if it ran on those hosts too.
-        nearest: Entrance<'a>,
+        nearest: EntryPoint<'a>,
     },
     /// To every member of this group.
-    Each(Entrance<'a>),
+    Each(EntryPoint<'a>),
 }
 
-impl<'a> Way<'a> {
+impl<'a> ProxyChoice<'a> {
     /// `None` if no group leads to the endpoint: it is outside the cluster, or a platform routes its clients.
     pub(crate) fn of(
         declarations: &'a Declarations,
@@ -43,31 +43,36 @@ impl<'a> Way<'a> {
         endpoint: &EndpointRef,
     ) -> Option<Self> {
         let provider = declarations.get(&endpoint.component)?;
-        let all = entrances(declarations, endpoint);
+        let all = entry_points(declarations, endpoint);
         let first = *all.first()?;
         if provider.endpoint(&endpoint.endpoint)?.reach == Reach::Each {
             return Some(Self::Each(first));
         }
         let hosts = client.map_or_default(Group::hosts);
         if let Some(whole) = all.iter().find(|it| hosts.is_subset(&it.group.hosts())) {
-            return Some(Self::Beside(vec![*whole]));
+            return Some(Self::Colocated(vec![*whole]));
         }
         let mut members = client.into_iter().flat_map(|group| &group.members);
         let nearest = members.find_map(|member| {
             let mut all = all.iter().copied();
-            all.find(|it| it.group.members.iter().any(|own| own.host == member.host))
+            all.find(|it| {
+                it.group
+                    .members
+                    .iter()
+                    .any(|candidate| candidate.host == member.host)
+            })
         });
         let nearest = nearest.unwrap_or(first);
         let mut used = vec![nearest];
         used.extend(all.into_iter().filter(|other| {
-            other.can_stand_in_for(&nearest) && !hosts.is_disjoint(&other.group.hosts())
+            other.is_interchangeable_with(&nearest) && !hosts.is_disjoint(&other.group.hosts())
         }));
         let served: BTreeSet<HostRef> = used.iter().flat_map(|it| it.group.hosts()).collect();
         let unserved = &hosts - &served;
         Some(match unserved.is_empty() {
-            true => Self::Beside(used),
-            false => Self::Distant {
-                entrance: first,
+            true => Self::Colocated(used),
+            false => Self::Remote {
+                entry_point: first,
                 unserved,
                 nearest,
             },
@@ -75,27 +80,29 @@ impl<'a> Way<'a> {
     }
 
     /// The groups that get the client's connections. Never empty.
-    pub(crate) fn entrances(&self) -> &[Entrance<'a>] {
+    pub(crate) fn entry_points(&self) -> &[EntryPoint<'a>] {
         match self {
-            Self::Beside(all) => all,
-            Self::Distant { entrance, .. } | Self::Each(entrance) => std::slice::from_ref(entrance),
+            Self::Colocated(all) => all,
+            Self::Remote { entry_point, .. } | Self::Each(entry_point) => {
+                std::slice::from_ref(entry_point)
+            }
         }
     }
 
     /// Whether the client gets several addresses.
     pub(crate) fn is_list(&self) -> bool {
         match self {
-            Self::Beside(_) => false,
-            Self::Distant { entrance, .. } | Self::Each(entrance) => {
-                entrance.group.members.len() > 1
+            Self::Colocated(_) => false,
+            Self::Remote { entry_point, .. } | Self::Each(entry_point) => {
+                entry_point.group.members.len() > 1
             }
         }
     }
 }
 
-impl Entrance<'_> {
+impl EntryPoint<'_> {
     /// One text has to fit all members of a client, and it has the port's name and, with TLS, the network's.
-    pub(crate) fn can_stand_in_for(&self, other: &Self) -> bool {
+    pub(crate) fn is_interchangeable_with(&self, other: &Self) -> bool {
         self.group.name != other.group.name
             && self.port == other.port
             && self.network() == other.network()
@@ -110,10 +117,10 @@ impl Entrance<'_> {
 ///
 /// For a role, those are the proxies in front of it, by name. Otherwise they are its own group, and then the agents of its
 /// component: the groups whose endpoints have it `behind` them.
-pub(crate) fn entrances<'a>(
+pub(crate) fn entry_points<'a>(
     declarations: &'a Declarations,
     wanted: &EndpointRef,
-) -> Vec<Entrance<'a>> {
+) -> Vec<EntryPoint<'a>> {
     let Some((component, provider)) = declarations.get_key_value(&wanted.component) else {
         return Vec::new();
     };
@@ -121,7 +128,7 @@ pub(crate) fn entrances<'a>(
         return Vec::new();
     };
     let at = |component: &'a Name, (group, port): (&Name, &'a PortName)| {
-        Some(Entrance {
+        Some(EntryPoint {
             component,
             group: declarations[component].group(group)?,
             port,
@@ -132,7 +139,8 @@ pub(crate) fn entrances<'a>(
             let agents = provider.endpoints.iter();
             let agents = agents.filter(|other| other.behind.as_ref() == Some(wanted));
             let all = [endpoint].into_iter().chain(agents);
-            all.filter_map(|own| at(component, own.group()?)).collect()
+            all.filter_map(|item| at(component, item.group()?))
+                .collect()
         }
         Reach::Role => declarations
             .fronts_of(wanted)

@@ -4,7 +4,7 @@
 //! and network policies allow it. This module knows no product.
 
 use crate::literal::{Cidr, DomainName, Ip, LiteralError, Name, Port, literal};
-use crate::plan::{Egress, EgressNetwork, Remote};
+use crate::plan::{Egress, EgressNetwork, ExternalServer};
 
 literal! {
     /// A destination outside the cluster: a DNS name, an address or a network.
@@ -17,17 +17,17 @@ literal! {
 }
 
 fn check_whereabouts(text: &str) -> Result<(), LiteralError> {
-    let read: Result<Place, LiteralError> = text.parse();
+    let read: Result<ExternalHost, LiteralError> = text.parse();
     read.map(drop)
 }
 
 /// The parsed text of a [`Whereabouts`].
-enum Place {
+enum ExternalHost {
     Named(DomainName),
     Network(Cidr),
 }
 
-impl std::str::FromStr for Place {
+impl std::str::FromStr for ExternalHost {
     type Err = LiteralError;
 
     fn from_str(text: &str) -> Result<Self, LiteralError> {
@@ -66,7 +66,7 @@ impl Whereabouts {
 
 /// Members of a group connect to a port outside the cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Call {
+pub struct OutboundConnection {
     /// The group.
     pub group: Name,
     /// The destination.
@@ -75,26 +75,26 @@ pub struct Call {
     pub port: Port,
 }
 
-impl Call {
+impl OutboundConnection {
     /// The connection, if its destination is a DNS name.
     pub(crate) fn egress(&self) -> Option<Egress> {
         match self.to.as_str().parse().ok()? {
-            Place::Named(host) => Some(Egress {
+            ExternalHost::Named(host) => Some(Egress {
                 from: self.group.clone(),
-                to: Remote {
+                to: ExternalServer {
                     host,
                     port: self.port,
                 },
             }),
-            Place::Network(_) => None,
+            ExternalHost::Network(_) => None,
         }
     }
 
     /// The connection, if its destination is a network.
     pub(crate) fn egress_network(&self) -> Option<EgressNetwork> {
         match self.to.as_str().parse().ok()? {
-            Place::Named(_) => None,
-            Place::Network(to) => Some(EgressNetwork {
+            ExternalHost::Named(_) => None,
+            ExternalHost::Network(to) => Some(EgressNetwork {
                 from: self.group.clone(),
                 to,
                 port: self.port,
@@ -109,7 +109,7 @@ mod tests {
 
     #[test]
     fn a_place_is_a_name_or_a_network() {
-        let call = |to: &str| Call {
+        let call = |to: &str| OutboundConnection {
             group: "web".parse().unwrap(),
             to: to.parse().unwrap(),
             port: Port::constant(443),

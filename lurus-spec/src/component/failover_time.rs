@@ -8,16 +8,16 @@ use crate::model::HostRef;
 
 /// The longest pause, as a sum of steps that follow each other.
 #[derive(Debug, Default)]
-pub(crate) struct Pause {
+pub(crate) struct FailoverTime {
     pub(crate) steps: Vec<(Duration, &'static str)>,
     /// The hosts whose loss starts it, if those are not the component's own.
     pub(crate) after_losing: Option<BTreeSet<HostRef>>,
     /// What can make it longer than the sum.
-    pub(crate) leaves_out: Vec<&'static str>,
+    pub(crate) exclusions: Vec<&'static str>,
     /// What its timers cost.
-    pub(crate) price: Vec<String>,
+    pub(crate) tradeoffs: Vec<String>,
     /// What to type for a shorter one.
-    pub(crate) remedy: Option<String>,
+    pub(crate) fix_advice: Option<String>,
     /// What clients have to set, if they do not notice a silent server by default.
     pub(crate) client_setting: Option<Words>,
     /// That setting in common drivers.
@@ -33,13 +33,13 @@ pub(crate) struct Pause {
 #[derive(Debug)]
 pub(crate) struct Promotion {
     /// What has to be left, as in `Survival`.
-    pub(crate) what: Words,
+    pub(crate) description: Words,
     pub(crate) of: Vec<Name>,
     /// The number that may be lost, for any size of the group.
-    pub(crate) spare: fn(usize) -> usize,
+    pub(crate) tolerated_losses: fn(usize) -> usize,
 }
 
-impl Pause {
+impl FailoverTime {
     pub(crate) fn total(&self) -> Duration {
         let steps = self.steps.iter().map(|(time, _)| time.as_millis());
         Duration::millis(steps.fold(0, u64::saturating_add))

@@ -33,7 +33,7 @@ pub(crate) struct HttpSite {
     /// Whether it asks for a password.
     pub(crate) has_login: bool,
     /// The settings that only the proxy itself can honour, by their options.
-    pub(crate) own_settings: Vec<(&'static str, Origin)>,
+    pub(crate) proxy_only_settings: Vec<(&'static str, Origin)>,
 }
 
 #[derive(Clone, Debug)]

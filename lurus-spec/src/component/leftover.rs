@@ -11,17 +11,17 @@ pub struct Leftover {
     pub has_data: bool,
     /// What happens to it, and what to type to remove it, as a part of a sentence. The arguments
     /// are the value that is gone, and all values that are described now.
-    pub told: fn(&str, &[&str]) -> String,
+    pub advice: fn(&str, &[&str]) -> String,
 }
 
 /// A recorded value with a name: `USAGE (usage.>, 3 replicas, 1GiB)`. Of what is no longer described, `diff` has only this text.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Detailed<'t> {
+pub(crate) struct NamedValue<'t> {
     pub(crate) name: &'t str,
     pub(crate) details: Vec<&'t str>,
 }
 
-impl<'t> Detailed<'t> {
+impl<'t> NamedValue<'t> {
     pub(crate) fn new(name: &'t str, details: &'t [String]) -> Self {
         let details = details.iter().map(String::as_str).collect();
         Self { name, details }
@@ -37,7 +37,7 @@ impl<'t> Detailed<'t> {
     }
 }
 
-impl fmt::Display for Detailed<'_> {
+impl fmt::Display for NamedValue<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.details.is_empty() {
             true => f.write_str(self.name),
@@ -54,8 +54,8 @@ mod tests {
     fn a_printed_value_is_read_back() {
         let details = ["usage.>", "3 replicas", "reads a (b)"].map(str::to_owned);
         for count in 0..=details.len() {
-            let value = Detailed::new("USAGE", &details[..count]);
-            assert_eq!(Detailed::parse(&value.to_string()), value);
+            let value = NamedValue::new("USAGE", &details[..count]);
+            assert_eq!(NamedValue::parse(&value.to_string()), value);
         }
     }
 }

@@ -13,9 +13,9 @@ mod tls;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::component::monitoring::{Metrics, WrittenRule, silent};
+use crate::component::monitoring::{CustomRule, Metrics, unmatched_rules};
 use crate::component::{
-    Account, Declaration, Declarations, Group, Http, Need, Site, entrances, name_of,
+    Account, Declaration, Declarations, Group, Http, Need, Site, entry_points, name_of,
 };
 use crate::literal::{AbsPath, DomainName, Image, Name, Port};
 use crate::localization::Words;
@@ -23,14 +23,14 @@ use crate::model::Meta;
 use crate::plan::data_secrets::DataSecrets;
 use crate::plan::{
     ClientAccess, Elections, Flow, Member, MemberPort, Platform, PortName, Resources, Symbol,
-    Workload, told_by_tasks,
+    Workload, task_metrics_dir,
 };
 use crate::yaml::{Node, map, seq};
 
 pub(crate) use address::{Entry, resolve};
-pub use address::{Peer, Reached};
+pub use address::{Peer, ResolvedEndpoint};
 pub(crate) use flow::flows_of;
-pub(super) use names::Named;
+pub(super) use names::NamedServer;
 
 /// Everything that a component can use while it is lowered for one target.
 #[derive(Debug)]
@@ -75,7 +75,7 @@ impl<'a> Lowering<'a> {
             .flat_map(|declaration| &declaration.groups)
             .map(|group| {
                 let mut members = members_of(group, &site);
-                if platform.has_own_network() {
+                if platform.has_member_network() {
                     share_ports(&mut members);
                 }
                 if !platform.shares_addresses() {
@@ -93,7 +93,7 @@ impl<'a> Lowering<'a> {
             .values()
             .flat_map(|declaration| &declaration.pins)
             // Addresses that the platform provides are stable anyway.
-            .flat_map(|endpoint| entrances(declarations, endpoint))
+            .flat_map(|endpoint| entry_points(declarations, endpoint))
             .map(|entrance| &entrance.group.name)
             .collect();
         let described = site.described.components.iter();
@@ -183,12 +183,13 @@ impl<'a> Lowering<'a> {
             path.any(|endpoint| endpoint.component == *store)
         };
         let described = self.site.described.components.iter();
-        let backups = described.filter(|own| !own.backs_up().is_empty());
-        let backups = BTreeSet::from_iter(backups.map(|own| name_of(own.as_ref())));
+        let backups = described.filter(|item| !item.backs_up().is_empty());
+        let backups = BTreeSet::from_iter(backups.map(|item| name_of(item.as_ref())));
         let mut clients = Vec::new();
         for (other, declared) in self.declarations() {
             let mut endpoints = declared.endpoints.iter();
-            let is_proxy = !declared.fronts.is_empty() || endpoints.any(|own| own.behind.is_some());
+            let is_proxy =
+                !declared.fronts.is_empty() || endpoints.any(|item| item.behind.is_some());
             if is_proxy || other == store {
                 continue;
             }
@@ -209,13 +210,15 @@ impl<'a> Lowering<'a> {
     }
 
     /// The rules in the team's files that read series which do not exist on this target.
-    pub(crate) fn silent_rules(&self) -> Vec<(&'a WrittenRule, usize)> {
-        silent(&self.site, self.declarations)
+    pub(crate) fn unmatched_rules(&self) -> Vec<(&'a CustomRule, usize)> {
+        unmatched_rules(&self.site, self.declarations)
     }
 
     /// The declaration of a component.
     pub(crate) fn declaration(&self, component: &Name) -> Option<&'a Declaration> {
-        self.declarations.get(component).map(|own| &**own)
+        self.declarations
+            .get(component)
+            .map(|declaration| &**declaration)
     }
 
     /// The users that other components need at this one.
@@ -245,7 +248,7 @@ impl<'a> Lowering<'a> {
             .get(component)
             .and_then(|declaration| declaration.group(group));
         let image = match declared.and_then(|group| group.image) {
-            Some(own) => self.pinned(own),
+            Some(custom_image) => self.pinned(custom_image),
             None => self.image(meta),
         };
         Workload {
@@ -266,9 +269,9 @@ impl<'a> Lowering<'a> {
 
     /// The folder on each host with the metrics that its scheduled tasks and the host itself write to files; `None` if the
     /// target does not set up hosts.
-    pub(crate) fn told_by_tasks(&self) -> Option<AbsPath> {
+    pub(crate) fn task_metrics_dir(&self) -> Option<AbsPath> {
         let is_there = self.platform.sets_up_hosts();
-        is_there.then(|| told_by_tasks(self.site.identity()))
+        is_there.then(|| task_metrics_dir(self.site.identity()))
     }
 
     /// The settings that members need to elect a leader through the platform; `None` if the platform does not support

@@ -42,39 +42,39 @@ use crate::literal::Name;
 use crate::localization::Words;
 use crate::model::{ChangeCosts, Inventory, Refused, Settings, Upgrade};
 use crate::plan::{
-    ClientAccess, Comparison, Details, Encrypted, HostService, PlatformService, Procedure,
+    ClientAccess, Details, DriftCheck, EncryptionState, HostService, PlatformService, Procedure,
     Rotation, Workload,
 };
 
 pub use changed_default::ChangedDefault;
 pub use cluster::Cluster;
-pub use data::{Archived, Copied, Copier, Data, Files, Means};
+pub use data::{Copied, Copier, Data, Files, Means, WalArchiveGroup};
 pub use declarations::Declarations;
 pub(crate) use declare::TASK_MEMORY;
 pub use declare::{
-    Declaration, Front, Group, GroupMember, GroupPort, More, Need, Quorum, SecretDeclaration, Site,
-    Speaks, Survival, place, place_beside, place_by_host, place_task,
+    Declaration, Front, Group, GroupMember, GroupPort, Need, Quorum, ScaleOut, SecretDeclaration,
+    Site, Speaks, Survival, place, place_by_host, place_sidecars, place_task,
 };
 pub(crate) use declare::{TargetView, place_on};
 pub use edge::{Edge, EdgeOptions, ServedName};
 pub use endpoint::{
-    Account, Endpoint, EndpointRef, HandedOn, Login, Reach, Right, Served, Transport,
+    Account, Endpoint, EndpointRef, ForwardedRoute, Login, Privilege, Reach, ServedBy, Transport,
 };
-pub(crate) use entry_point::{Entrance, Way, entrances};
-pub use external::{Call, Whereabouts};
-pub(crate) use failover_time::{Pause, Promotion, seconds};
+pub(crate) use entry_point::{EntryPoint, ProxyChoice, entry_points};
+pub use external::{OutboundConnection, Whereabouts};
+pub(crate) use failover_time::{FailoverTime, Promotion, seconds};
 pub use http::Http;
 pub(crate) use http::{HttpRoute, HttpSite};
-pub(crate) use leftover::Detailed;
 pub use leftover::Leftover;
+pub(crate) use leftover::NamedValue;
 pub(crate) use lowering::{Client, image_of, is_since};
-pub use lowering::{Lowering, Peer, Reached};
+pub use lowering::{Lowering, Peer, ResolvedEndpoint};
 pub(crate) use path_pattern::PathPattern;
 pub use path_pattern::RoutePattern;
 pub use recovery_objectives::Promise;
 pub use rule::{Check, Rule};
 pub(crate) use rule::{at_each, did_you_mean, ticked};
-pub(crate) use value::{FreeText, TextPlace, optional};
+pub(crate) use value::{FreeText, TextLocation, optional};
 pub use value::{IntoValue, Own, Part, Value};
 pub use view::{Checked, View};
 pub(crate) use view::{declaration_of, name_of};
@@ -135,8 +135,8 @@ pub trait Component: Settings + Any + fmt::Debug + Sync {
     }
 
     /// True when its metrics include the results that tasks write to files on their hosts, in
-    /// [`told_by_tasks`](crate::plan::told_by_tasks).
-    fn tells_of_tasks(&self) -> bool {
+    /// [`task_metrics_dir`](crate::plan::task_metrics_dir).
+    fn exports_task_metrics(&self) -> bool {
         false
     }
 
@@ -191,7 +191,7 @@ pub trait Component: Settings + Any + fmt::Debug + Sync {
     /// What can be restored selectively, such as `streams`, if its backup program also accepts
     /// `restore PATTERN`, which restores missing items that match into a live store. `None` if only
     /// a full restore is possible.
-    fn comes_back_alone(&self) -> Option<Words> {
+    fn partial_restore_unit(&self) -> Option<Words> {
         None
     }
 
@@ -211,25 +211,25 @@ pub trait Component: Settings + Any + fmt::Debug + Sync {
     /// up this component.
     ///
     /// The claim [`Cluster::recovers`](crate::component::Cluster::recovers) is checked against it.
-    fn promises(&self, _site: &Site<'_>, _store: &Name) -> Option<Promise> {
+    fn recovery_objectives(&self, _site: &Site<'_>, _store: &Name) -> Option<Promise> {
         None
     }
 
     /// The same for a restore from its off-site copy, if it has one besides the backups on its hosts. Recovery claims are checked against
-    /// this if one failure can take both the data and those hosts. Stores are still configured by [`Component::promises`].
-    fn promises_offsite(&self, _site: &Site<'_>, _store: &Name) -> Option<Promise> {
+    /// this if one failure can take both the data and those hosts. Stores are still configured by [`Component::recovery_objectives`].
+    fn offsite_objectives(&self, _site: &Site<'_>, _store: &Name) -> Option<Promise> {
         None
     }
 
     /// True if its description claims that the backups survive an intruder on the hosts. Recovery claims are then always checked against
-    /// [`Component::promises_offsite`].
+    /// [`Component::offsite_objectives`].
     fn claims_break_in(&self) -> bool {
         false
     }
 
     /// Sets of its groups of which only one works at a time on a host, while the others wait for a lock in at most 32 MiB each.
     /// The host needs memory for only the largest limit of each set.
-    fn takes_turns(&self, _site: &Site<'_>) -> Vec<Vec<Name>> {
+    fn exclusive_groups(&self, _site: &Site<'_>) -> Vec<Vec<Name>> {
         Vec::new()
     }
 
@@ -282,16 +282,16 @@ pub trait Component: Settings + Any + fmt::Debug + Sync {
     /// How to detect drift, for `cargo xtask status`: whatever people can change by hand while it
     /// runs, such as roles, streams and settings. Files, images and containers are compared without
     /// its help.
-    fn comparisons(&self, _lowering: &Lowering<'_>) -> Vec<Comparison> {
+    fn comparisons(&self, _lowering: &Lowering<'_>) -> Vec<DriftCheck> {
         Vec::new()
     }
 
     /// What it takes to reach its state of encryption while it runs, for a component that [speaks](Component::speaks)
-    /// [`Speaks::Tls`]. [`Encrypted::state`] is filled in afterwards.
+    /// [`Speaks::Tls`]. [`EncryptionState::state`] is filled in afterwards.
     ///
     /// With the default, each step is only a rolling restart, and plaintext clients are not detected.
-    fn encrypted(&self, _lowering: &Lowering<'_>) -> Encrypted {
-        Encrypted::default()
+    fn encrypted(&self, _lowering: &Lowering<'_>) -> EncryptionState {
+        EncryptionState::default()
     }
 
     /// How its secrets are rotated while it runs, for `cargo xtask secrets rotate`. For a secret

@@ -32,9 +32,9 @@ impl PathPattern {
 
     /// Whether it may match a path that begins so, for a router that ignores case.
     pub(crate) fn overlaps(&self, prefix: &str) -> bool {
-        self.beginnings.iter().any(|own| {
-            let mut both = own.bytes().zip(prefix.bytes());
-            both.all(|(own, other)| own.eq_ignore_ascii_case(&other))
+        self.beginnings.iter().any(|candidate| {
+            let mut both = candidate.bytes().zip(prefix.bytes());
+            both.all(|(candidate, other)| candidate.eq_ignore_ascii_case(&other))
         })
     }
 
@@ -42,7 +42,11 @@ impl PathPattern {
     pub(crate) fn directories(&self) -> impl Iterator<Item = &str> {
         let first = &self.beginnings[0];
         let all = first.rmatch_indices('/').map(|(at, _)| &first[..=at]);
-        all.filter(|common| self.beginnings.iter().all(|own| own.starts_with(common)))
+        all.filter(|common| {
+            self.beginnings
+                .iter()
+                .all(|prefix| prefix.starts_with(common))
+        })
     }
 }
 

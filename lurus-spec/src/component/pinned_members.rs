@@ -4,7 +4,7 @@ use super::{Cluster, Declaration};
 use crate::literal::Name;
 
 pub(super) fn apply(declaration: &mut Declaration, component: &Name, cluster: &Cluster) {
-    let Some(held) = cluster.held.get(component) else {
+    let Some(held) = cluster.pinned.get(component) else {
         return;
     };
     let mut taken = Vec::new();
@@ -13,7 +13,9 @@ pub(super) fn apply(declaration: &mut Declaration, component: &Name, cluster: &C
             if let Some(&host) = held.get(&member.name) {
                 member.host = host;
                 let ports = member.ports.iter();
-                taken.extend(ports.map(|own| (group.name.clone(), host, own.port.clone())));
+                taken.extend(
+                    ports.map(|candidate| (group.name.clone(), host, candidate.port.clone())),
+                );
             }
         }
     }
@@ -23,7 +25,7 @@ pub(super) fn apply(declaration: &mut Declaration, component: &Name, cluster: &C
             !taken.iter().any(|(owner, host, port)| {
                 *owner != group.name
                     && *host == member.host
-                    && member.ports.iter().any(|own| own.port == *port)
+                    && member.ports.iter().any(|candidate| candidate.port == *port)
             })
         });
     }

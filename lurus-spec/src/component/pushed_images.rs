@@ -15,7 +15,7 @@ pub(crate) fn content(dockerfile: &str) -> String {
 
 /// The name in `spec/images.toml` of the image that was pushed for this Dockerfile.
 pub fn pushed_pin(build: &Build) -> String {
-    format!("{PREFIX}{}", content(&build.recipe))
+    format!("{PREFIX}{}", content(&build.dockerfile))
 }
 
 /// Whether [`pushed_pin`] gives names like this one.

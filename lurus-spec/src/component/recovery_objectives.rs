@@ -22,7 +22,7 @@ pub struct Promise {
     /// The name of that option, for the help of findings: `archives`.
     pub decided_by: &'static str,
     /// The RTO: how long a restore takes once it has been started: see [`Promise::time_for`].
-    pub back_within: Duration,
+    pub rto: Duration,
     /// The cluster's hosts that store the backups; empty if they are stored outside.
     pub hosts: Vec<HostRef>,
     /// Where the backup passphrase is stored outside the cluster, in the author's words.

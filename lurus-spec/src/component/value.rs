@@ -10,14 +10,14 @@ mod leaves;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use crate::component::lowering::Named;
+use crate::component::lowering::NamedServer;
 use crate::component::{EndpointRef, Lowering, Transport};
 use crate::literal::{Name, SecretName};
 use crate::model::Refused;
 use crate::plan::{Piece, PortName, Symbol, Text};
 use crate::report::Origin;
 
-pub(crate) use free_text::{FreeText, TextPlace};
+pub(crate) use free_text::{FreeText, TextLocation};
 pub use join::IntoValue;
 
 /// A value with placeholders that only a target can fill in.
@@ -389,7 +389,7 @@ impl Value {
         &self,
         consumer: &Name,
         lowering: &Lowering<'_>,
-        by_name: &dyn Fn(&EndpointRef) -> Option<Vec<Named>>,
+        by_name: &dyn Fn(&EndpointRef) -> Option<Vec<NamedServer>>,
     ) -> Text {
         let addresses = |endpoint: &EndpointRef| -> Vec<String> {
             match by_name(endpoint) {
@@ -433,12 +433,12 @@ impl Value {
                 }
                 Part::User(endpoint) => login(endpoint).map_or_default(|it| named(&it.user)),
                 Part::Password(endpoint) => login(endpoint)
-                    .map(|login| Piece::Hole(Symbol::Secret(login.password.clone())))
+                    .map(|login| Piece::Placeholder(Symbol::Secret(login.password.clone())))
                     .into_iter()
                     .collect(),
                 Part::PasswordOf { endpoint, user } => lowering
                     .login_of(endpoint, user)
-                    .map(|login| Piece::Hole(Symbol::Secret(login.password.clone())))
+                    .map(|login| Piece::Placeholder(Symbol::Secret(login.password.clone())))
                     .into_iter()
                     .collect(),
                 Part::Urls { scheme, endpoint } => {
@@ -453,12 +453,12 @@ impl Value {
                         .collect();
                     Text::from(urls.join(",")).pieces().to_vec()
                 }
-                Part::Secret(secret) => vec![Piece::Hole(Symbol::Secret(secret.clone()))],
-                Part::Own(own) => vec![Piece::Hole(own.symbol())],
+                Part::Secret(secret) => vec![Piece::Placeholder(Symbol::Secret(secret.clone()))],
+                Part::Own(own) => vec![Piece::Placeholder(own.symbol())],
             }
         };
         let text: Text = self.parts.iter().flat_map(pieces).collect();
-        text.in_urls(|secret| lowering.is_given(secret))
+        text.in_urls(|secret| lowering.is_provided(secret))
     }
 
     /// The text of one of its parts, if it is the same on all targets.
@@ -467,7 +467,7 @@ impl Value {
         part: &Part,
         transport: &dyn Fn(&EndpointRef) -> Transport,
     ) -> Option<String> {
-        let is_plain = |endpoint| transport(endpoint) == Transport::Plain;
+        let is_plain = |endpoint| transport(endpoint) == Transport::Plaintext;
         Some(match part {
             Part::Text(text) => text.clone(),
             Part::IfTls {
@@ -485,7 +485,7 @@ impl Value {
                 verified,
                 authorities,
             } => match transport(endpoint) {
-                Transport::Plain => (*plain).to_owned(),
+                Transport::Plaintext => (*plain).to_owned(),
                 Transport::Encrypted => (*encrypted).to_owned(),
                 Transport::Verified {
                     authorities: Some(file),
@@ -498,7 +498,7 @@ impl Value {
                 Transport::Verified {
                     authorities: Some(file),
                 } => file.to_string(),
-                Transport::Plain | Transport::Encrypted | Transport::Verified { .. } => {
+                Transport::Plaintext | Transport::Encrypted | Transport::Verified { .. } => {
                     String::new()
                 }
             },

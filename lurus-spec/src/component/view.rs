@@ -10,8 +10,8 @@ use crate::component::{
 };
 use crate::literal::Name;
 use crate::model::{Loss, Meta, NetworkRef, Setting};
-use crate::plan::{Ingress, Outside, Platform, PortName};
-use crate::promql::{Mistake, Query};
+use crate::plan::{ExternalClients, Ingress, Platform, PortName};
+use crate::promql::{ParseError, Query};
 use crate::report::Report;
 
 /// A described cluster together with the declarations of its components.
@@ -24,7 +24,7 @@ pub struct View<'a> {
     /// Declarations, in the order of `cluster.components`.
     pub declared: Vec<(&'a dyn Component, Arc<Declaration>)>,
     /// Every PromQL expression, parsed once for all rules, in the order of `declared`.
-    pub(crate) queries: OnceLock<Vec<Result<Query, Mistake>>>,
+    pub(crate) queries: OnceLock<Vec<Result<Query, ParseError>>>,
     /// The same by component. If two have the same name, the first one counts.
     pub(crate) by_component: Declarations,
     /// Indices into `declared`, by component.
@@ -77,9 +77,9 @@ impl<'a> View<'a> {
             development: cluster.development,
             monitored: !cluster.monitors.is_empty()
                 || components.iter().any(|component| component.collects()),
-            hosts_told: components
+            exports_host_metrics: components
                 .iter()
-                .any(|component| component.tells_of_tasks()),
+                .any(|component| component.exports_task_metrics()),
             described: cluster,
             platform: platform.map(|platform| TargetView { cluster, platform }),
         };
@@ -194,7 +194,7 @@ pub(crate) fn name_of(component: &dyn Component) -> &Name {
 pub(crate) fn declaration_of(component: &dyn Component, site: &Site<'_>) -> Declaration {
     let mut declaration = component.declare(site);
     super::pinned_members::apply(&mut declaration, name_of(component), site.described);
-    declaration.speaks = site.described.speaks(component);
+    declaration.speaks = site.described.tls_support(component);
     let optional = optional(&component.values());
     declaration.optional.extend(optional.into_iter().cloned());
     let opened = opened(component.meta(), &declaration);
@@ -213,7 +213,7 @@ fn opened(meta: &Meta, declaration: &Declaration) -> Vec<Ingress> {
         endpoints.filter(|endpoint| Some(endpoint.protocol) == offered && !is_agent(endpoint));
     let fronts = declaration.fronts.iter();
     let plain = own.clone();
-    let plain = plain.filter_map(|own| Some((own.group()?.0, own.plain_port.as_ref()?)));
+    let plain = plain.filter_map(|own| Some((own.group()?.0, own.plaintext_port.as_ref()?)));
     let ports: BTreeSet<(&Name, &PortName)> = own
         .filter_map(Endpoint::group)
         .chain(plain)
@@ -226,7 +226,7 @@ fn opened(meta: &Meta, declaration: &Declaration) -> Vec<Ingress> {
         ports.iter().map(|(group, port)| Ingress {
             group: (*group).clone(),
             port: (*port).clone(),
-            from: Outside::Network(set.value),
+            from: ExternalClients::Network(set.value),
         })
     });
     each.collect()

@@ -10,7 +10,7 @@ use std::fmt;
 use super::Addresses;
 use super::addresses::Point;
 
-const BEGINNING: &str = "clients from ";
+const PREFIX: &str = "clients from ";
 
 /// The only such fact of a site that admits nobody.
 pub(crate) const NOBODY: &str = "clients from nobody";
@@ -54,11 +54,11 @@ pub(crate) struct Admission {
 
 impl Admission {
     pub(crate) fn is_topic_of(text: &str) -> bool {
-        text.starts_with(BEGINNING)
+        text.starts_with(PREFIX)
     }
 
     pub(super) fn parse(text: &str) -> Option<Self> {
-        let mut rest = text.strip_prefix(BEGINNING)?;
+        let mut rest = text.strip_prefix(PREFIX)?;
         let mut last = |word: &str, between: &str| -> Vec<String> {
             let Some((before, items)) = rest.split_once(word) else {
                 return Vec::new();
@@ -100,7 +100,7 @@ impl Admission {
 impl fmt::Display for Admission {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Clients { from, but, with } = &self.clients;
-        write!(f, "{BEGINNING}{from}")?;
+        write!(f, "{PREFIX}{from}")?;
         let but = Vec::from_iter(but.iter().map(ToString::to_string));
         let to = if self.to == ["/*"] { &[][..] } else { &self.to };
         for (word, items) in [("but", &but[..]), ("to", to), ("except", &self.except)] {
@@ -126,7 +126,9 @@ pub(super) struct Site {
 
 impl Site {
     fn denies(&self, path: &str) -> bool {
-        self.denied.iter().any(|beginning| begins(path, beginning))
+        self.denied
+            .iter()
+            .any(|beginning| has_prefix(path, beginning))
     }
 
     /// Whether an admission of this site lets in a client that an earlier site kept from some path with this beginning.
@@ -141,7 +143,7 @@ impl Site {
             .map(|beginning| format!("{beginning}*"));
         // No path of a description has a `*`, so each pattern is a path that stands for all which no longer pattern matches.
         let mut paths = BTreeSet::from_iter(patterns.chain(denied));
-        paths.retain(|path| begins(path, under) && admission.has(path) && !self.denies(path));
+        paths.retain(|path| has_prefix(path, under) && admission.has(path) && !self.denies(path));
         paths.iter().any(|path| {
             let there = earlier.admissions.iter().filter(|one| one.has(path));
             earlier.denies(path) || !admission.clients.are_among(there.map(|one| &one.clients))
@@ -149,7 +151,7 @@ impl Site {
     }
 }
 
-fn begins(path: &str, beginning: &str) -> bool {
+fn has_prefix(path: &str, beginning: &str) -> bool {
     path.get(..beginning.len())
-        .is_some_and(|own| own.eq_ignore_ascii_case(beginning))
+        .is_some_and(|prefix| prefix.eq_ignore_ascii_case(beginning))
 }

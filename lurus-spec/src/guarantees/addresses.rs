@@ -27,13 +27,13 @@ impl Addresses {
         let (address, length) = text
             .split_once('/')
             .map_or((text, None), |(address, length)| (address, Some(length)));
-        let (is_ipv6, bits, most) = match address.parse().ok()? {
+        let (is_ipv6, bits, max) = match address.parse().ok()? {
             IpAddr::V4(address) => (false, u128::from(address.to_bits()) << 96, 32),
             IpAddr::V6(address) => (true, address.to_bits(), 128),
         };
-        let length = length.map_or(Some(most), |length| length.parse().ok())?;
+        let length = length.map_or(Some(max), |length| length.parse().ok())?;
         let rest = u128::MAX.checked_shr(length).unwrap_or(0);
-        (length <= most).then_some(Self {
+        (length <= max).then_some(Self {
             first: (is_ipv6, bits & !rest),
             last: (is_ipv6, bits | rest),
         })

@@ -31,7 +31,7 @@ pub struct Change {
 
 impl Change {
     /// Whether a site begins to answer every request with 503.
-    pub fn begins_maintenance(&self) -> bool {
+    pub fn starts_maintenance(&self) -> bool {
         self.new
             .as_ref()
             .is_some_and(|new| new.ends_with(MAINTENANCE))
@@ -128,7 +128,7 @@ impl<'g> Side<'g> {
     }
 
     /// Whether a fact about access that this side gains or loses lets in somebody new. `None` for other facts.
-    fn lets_in(&self, fact: &Fact, before: &Self) -> Option<bool> {
+    fn widens_access(&self, fact: &Fact, before: &Self) -> Option<bool> {
         let (site, earlier) = (
             self.sites.get(fact.subject())?,
             before.sites.get(fact.subject())?,
@@ -170,8 +170,8 @@ pub(super) fn changes<'g>(before: &'g Guarantees, after: &'g Guarantees) -> Vec<
         return Vec::new();
     }
     let mut differing: BTreeMap<Key<'_>, (Vec<&Fact>, Vec<&Fact>)> = BTreeMap::new();
-    for gone in before.facts.difference(&after.facts) {
-        differing.entry(gone.key()).or_default().0.push(gone);
+    for removed in before.facts.difference(&after.facts) {
+        differing.entry(removed.key()).or_default().0.push(removed);
     }
     for added in after.facts.difference(&before.facts) {
         differing.entry(added.key()).or_default().1.push(added);
@@ -186,25 +186,25 @@ pub(super) fn changes<'g>(before: &'g Guarantees, after: &'g Guarantees) -> Vec<
             && renamed.get(old).is_none_or(|new| later.misses(new))
             && match unversioned {
                 Some(file) => !file.is_reworded(old),
-                None => later.lets_in(old, &earlier) != Some(false),
+                None => later.widens_access(old, &earlier) != Some(false),
             }
     };
     let exposes = |new: &'g Fact| {
         let lets_in = later
-            .lets_in(new, &earlier)
+            .widens_access(new, &earlier)
             .filter(|_| new.verb() == Verb::Allows);
         lets_in.unwrap_or_else(|| earlier.is_exceeded_by(new))
             && !grants::wider(new).is_some_and(|wider| before.facts.contains(&wider))
             && !unversioned.is_some_and(|file| file.may_have_held(new))
     };
     let mut changes = Vec::new();
-    for ((subject, kind, ..), (gone, added)) in differing {
-        let pairs: Vec<(Option<&Fact>, Option<&Fact>)> = match (&gone[..], &added[..]) {
+    for ((subject, kind, ..), (removed, added)) in differing {
+        let pairs: Vec<(Option<&Fact>, Option<&Fact>)> = match (&removed[..], &added[..]) {
             ([old], [new]) => vec![(Some(*old), Some(*new))],
             _ => {
-                let gone = gone.iter().map(|old| (Some(*old), None));
+                let removed = removed.iter().map(|old| (Some(*old), None));
                 let added = added.iter().map(|new| (None, Some(*new)));
-                gone.chain(added).collect()
+                removed.chain(added).collect()
             }
         };
         for (old, new) in pairs {

@@ -88,10 +88,12 @@ impl Manual {
 
     /// Its own options, followed by the common ones that it does not replace.
     pub fn all_options(&self) -> impl Iterator<Item = &'static OptionDoc> {
-        let own = self.options;
-        let is_replaced = |common: &&OptionDoc| own.iter().any(|own| own.name == common.name);
+        let options = self.options;
+        let is_replaced =
+            |common: &&OptionDoc| options.iter().any(|options| options.name == common.name);
         let common = COMMON_OPTIONS.iter();
-        own.iter()
+        options
+            .iter()
             .chain(common.filter(move |common| !is_replaced(common)))
     }
 

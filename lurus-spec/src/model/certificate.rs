@@ -1,13 +1,13 @@
 //! Certificates by reference: the names that a certificate covers, but never its content.
 //!
 //! In: the names that the issuer put into the certificate. Out: whether it covers a given name. The operator provides
-//! its files: a component that uses a certificate requests them as [`Provided`](crate::plan::Provided) files.
+//! its files: a component that uses a certificate requests them as [`ProvidedFiles`](crate::plan::ProvidedFiles) files.
 
 use std::fmt;
 
 use crate::literal::{DomainName, Input, LiteralError, Name, literal};
 use crate::model::leaves::{Leaves, Nested};
-use crate::model::{Refused, Setting, accept_meant};
+use crate::model::{Refused, Setting, accept_corrected};
 use crate::report::Origin;
 
 literal! {
@@ -77,7 +77,7 @@ impl Certificate {
     #[track_caller]
     pub fn new(name: impl Into<Input<Name>>) -> Self {
         let mut refused = Vec::new();
-        let name = accept_meant(&mut refused, "new", name.into(), Origin::caller())
+        let name = accept_corrected(&mut refused, "new", name.into(), Origin::caller())
             .unwrap_or_else(|| "unnamed".parse().expect("a literal that is a name"));
         Self {
             name,
@@ -91,7 +91,7 @@ impl Certificate {
     #[track_caller]
     pub fn covers(mut self, name: impl Into<Input<CertificateName>>) -> Self {
         let origin = Origin::caller();
-        let name = accept_meant(&mut self.refused, "covers", name.into(), origin.clone());
+        let name = accept_corrected(&mut self.refused, "covers", name.into(), origin.clone());
         self.names
             .extend(name.map(|name| Setting::new(name, origin)));
         self

@@ -264,7 +264,7 @@ impl Network {
     }
 
     /// The addresses that can be reached from this one without a router.
-    pub fn beside(&self, ip: Ip) -> Option<Cidr> {
+    pub fn local_subnet(&self, ip: Ip) -> Option<Cidr> {
         self.ranges().find(|range| range.contains(ip))
     }
 }

@@ -12,13 +12,13 @@ use std::ops::RangeInclusive;
 /// ```
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Key {
-    pub(crate) form: Option<KeyForm>,
+    pub(crate) form: Option<KeyFormat>,
     pub(crate) is_rotated: bool,
 }
 
 /// The alphabet and length of a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum KeyForm {
+pub enum KeyFormat {
     /// This many characters of `0-9a-f`.
     Hex(usize),
     /// This many characters of `A-Za-z0-9`.
@@ -41,22 +41,22 @@ impl Key {
 
     /// This many hex digits: `Key::hex(64)` is what `openssl rand -hex 32` prints.
     pub fn hex(digits: usize) -> Self {
-        Self::of(KeyForm::Hex(digits))
+        Self::of(KeyFormat::Hex(digits))
     }
 
     /// This many letters and digits.
     pub fn alphanumeric(characters: usize) -> Self {
-        Self::of(KeyForm::Alphanumeric(characters))
+        Self::of(KeyFormat::Alphanumeric(characters))
     }
 
     /// This many random bytes in base64: `Key::base64(32)` is what `openssl rand -base64 32` prints.
     pub fn base64(bytes: usize) -> Self {
-        Self::of(KeyForm::Base64(bytes))
+        Self::of(KeyFormat::Base64(bytes))
     }
 
     /// This many random bytes in URL-safe base64: `Key::base64_url(32)` is a Fernet key.
     pub fn base64_url(bytes: usize) -> Self {
-        Self::of(KeyForm::Base64Url(bytes))
+        Self::of(KeyFormat::Base64Url(bytes))
     }
 
     /// For a key that the application cannot replace: `secrets rotate` refuses it even when it is named.
@@ -66,7 +66,7 @@ impl Key {
         self
     }
 
-    fn of(form: KeyForm) -> Self {
+    fn of(form: KeyFormat) -> Self {
         Self {
             form: Some(form),
             is_rotated: true,
@@ -74,21 +74,21 @@ impl Key {
     }
 }
 
-impl KeyForm {
+impl KeyFormat {
     /// Why no key may have this form; `None` if one may.
-    pub(crate) fn unfit(self) -> Option<String> {
+    pub(crate) fn validation_error(self) -> Option<String> {
         // The shortest keys have about 96 bits.
         let (length, allowed): (usize, RangeInclusive<usize>) = match self {
             Self::Hex(digits) => (digits, 24..=1024),
             Self::Alphanumeric(characters) => (characters, 16..=1024),
             Self::Base64(bytes) | Self::Base64Url(bytes) => (bytes, 12..=1024),
         };
-        let (least, most) = (allowed.start(), allowed.end());
-        (!allowed.contains(&length)).then(|| format!("write a length from {least} to {most}"))
+        let (least, max) = (allowed.start(), allowed.end());
+        (!allowed.contains(&length)).then(|| format!("write a length from {least} to {max}"))
     }
 }
 
-impl fmt::Display for KeyForm {
+impl fmt::Display for KeyFormat {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Hex(digits) => write!(f, "{digits} hex digits"),

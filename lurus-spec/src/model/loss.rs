@@ -43,7 +43,7 @@ pub struct Loss {
 
 impl Loss {
     /// How many of these hosts the worst failure of this size takes.
-    pub(crate) fn most_lost(&self, hosts: &BTreeSet<HostRef>, inventory: &Inventory) -> usize {
+    pub(crate) fn max_lost(&self, hosts: &BTreeSet<HostRef>, inventory: &Inventory) -> usize {
         if self.domain == FailureDomain::Host {
             return self.count.min(hosts.len());
         }

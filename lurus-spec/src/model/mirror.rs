@@ -38,7 +38,7 @@ impl Mirrors {
             let mut all = self.of.values().chain(&self.every);
             all.any(|mirror| mirror.value.registry() == registry)
         };
-        match (self.own(registry), &self.every) {
+        match (self.for_registry(registry), &self.every) {
             (Some(mirror), _) => image.in_repository(&format!("{}/{path}", mirror.value)),
             (None, Some(every)) if !here_already() => {
                 image.in_repository(&format!("{}/{registry}/{path}", every.value))
@@ -49,10 +49,11 @@ impl Mirrors {
 
     /// The mirror that [`Mirrors::image`] uses for an image.
     pub(crate) fn mirror_of(&self, image: &Image) -> Option<&Setting<Mirror>> {
-        self.own(image.location().0).or(self.every.as_ref())
+        self.for_registry(image.location().0)
+            .or(self.every.as_ref())
     }
 
-    fn own(&self, registry: &str) -> Option<&Setting<Mirror>> {
+    fn for_registry(&self, registry: &str) -> Option<&Setting<Mirror>> {
         let mut all = self.of.iter();
         all.find_map(|(of, mirror)| (of.as_str() == registry).then_some(mirror))
     }

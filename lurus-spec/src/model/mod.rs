@@ -34,7 +34,7 @@ pub use encryption::Encryption;
 pub use host_list::{HostList, host_list};
 pub use identity::{Identity, Prefix};
 pub use inventory::{Address, Host, HostRef, ImagePin, ImageRef, Inventory, Network, NetworkRef};
-pub use key::{Key, KeyForm};
+pub use key::{Key, KeyFormat};
 pub use login::{RegistryLogin, RegistryUser};
 pub use loss::{FailureDomain, Loss};
 pub use loss_reason::LossReason;
@@ -46,7 +46,7 @@ pub use setting::{
     ChangeCost, ChangeCosts, ComponentRef, Described, Manual, Meta, OptionDoc, Refused, Setting,
     SettingRecord, Settings, TextSetter,
 };
-pub(crate) use setting::{accept, accept_meant, set_once};
+pub(crate) use setting::{accept, accept_corrected, set_once};
 pub use target_feature::Omitted;
-pub(crate) use target_feature::lacking;
+pub(crate) use target_feature::missing_effect;
 pub use upgrade::{Upgrade, VersionStep};

@@ -15,17 +15,17 @@ pub fn with_patroni_requirements(mut inventory: Inventory, text: &'static str) -
 /// An entry of a list, without its comments and line breaks.
 pub(crate) struct Package<'t> {
     line: u32,
-    pub(crate) words: Vec<&'t str>,
+    pub(crate) args: Vec<&'t str>,
 }
 
 impl Package<'_> {
     /// Without extras, such as `[etcd3]`.
     pub(crate) fn name(&self) -> &str {
-        self.words[0].split(['=', '[']).next().unwrap_or_default()
+        self.args[0].split(['=', '[']).next().unwrap_or_default()
     }
 
     pub(crate) fn version(&self) -> Option<&str> {
-        Some(self.words[0].split_once("==")?.1)
+        Some(self.args[0].split_once("==")?.1)
     }
 
     /// Its place, if it is of the team's list.
@@ -35,7 +35,7 @@ impl Package<'_> {
 
     /// Whether it is one release with its hashes, and nothing else. Such words need no escaping between single quotes.
     pub(crate) fn is_locked(&self) -> bool {
-        let (release, hashes) = (self.words[0], &self.words[1..]);
+        let (release, hashes) = (self.args[0], &self.args[1..]);
         let is_plain = |c: char| c.is_ascii_alphanumeric() || "=.-_+![],".contains(c);
         let is_hash = |word: &&str| {
             let digits = word.strip_prefix("--hash=sha256:").unwrap_or_default();
@@ -54,11 +54,11 @@ pub(crate) fn packages(text: &str) -> Vec<Package<'_>> {
     let mut is_continued = false;
     for (line, text) in (1..).zip(text.lines()) {
         let text = text.split('#').next().unwrap_or_default().trim_end();
-        let words = Vec::from_iter(text.trim_end_matches('\\').split_ascii_whitespace());
+        let args = Vec::from_iter(text.trim_end_matches('\\').split_ascii_whitespace());
         match packages.last_mut().filter(|_| is_continued) {
-            Some(package) => package.words.extend(words),
-            None if words.is_empty() => {}
-            None => packages.push(Package { line, words }),
+            Some(package) => package.args.extend(args),
+            None if args.is_empty() => {}
+            None => packages.push(Package { line, args }),
         }
         is_continued = text.ends_with('\\');
     }

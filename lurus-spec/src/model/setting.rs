@@ -80,10 +80,10 @@ pub(crate) fn set_once<T: PartialEq>(
 pub(crate) fn accept<T>(
     refused: &mut Vec<Refused>,
     option: &'static str,
-    given: Input<T>,
+    input: Input<T>,
     origin: Origin,
 ) -> Option<T> {
-    match given {
+    match input {
         Input::Valid(value) => Some(value),
         Input::Refused(refusal) => {
             refused.push(Refused {
@@ -100,14 +100,14 @@ pub(crate) fn accept<T>(
 
 /// Like [`accept`], for what others may refer to: of a rejected text, returns the value that it probably means, if there is one. No
 /// files are written with it, but whatever refers to it finds it, and is not reported as well.
-pub(crate) fn accept_meant<T: FromStr>(
+pub(crate) fn accept_corrected<T: FromStr>(
     refused: &mut Vec<Refused>,
     option: &'static str,
-    given: Input<T>,
+    input: Input<T>,
     origin: Origin,
 ) -> Option<T> {
-    let meant = given.refusal().and_then(Refusal::meant);
-    accept(refused, option, given, origin).or(meant)
+    let meant = input.refusal().and_then(Refusal::meant);
+    accept(refused, option, input, origin).or(meant)
 }
 
 /// The settings that every component has: its name, its placement, and the texts that its setters rejected.
@@ -179,7 +179,7 @@ impl Meta {
         given: Input<T>,
         origin: &Origin,
     ) -> Option<T> {
-        accept_meant(&mut self.refused, option, given, origin.clone())
+        accept_corrected(&mut self.refused, option, given, origin.clone())
     }
 
     /// Sets an option of which only one value can count, and refuses a second one. `help` says what to write instead.
@@ -303,7 +303,7 @@ impl OptionDoc {
     /// True when the option is lost if a platform replaces the component. References to other components are not lost,
     /// because the platform knows what they are for. They are recognized by their type names, which end in `Ref`, as
     /// the derive names them.
-    pub(crate) fn is_own_way(&self) -> bool {
+    pub(crate) fn is_lost_on_delegation(&self) -> bool {
         !self.entrusted && !self.ty.ends_with("Ref")
     }
 

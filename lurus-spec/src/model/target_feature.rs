@@ -9,7 +9,7 @@ use crate::localization::Words;
 use crate::model::ComponentRef;
 
 /// The effect of a missing feature, as part of a sentence.
-pub(crate) fn lacking(feature: TargetFeature) -> Words {
+pub(crate) fn missing_effect(feature: TargetFeature) -> Words {
     match feature {
         TargetFeature::Hosts => Words::new(
             "everything runs on one machine: no host or zone can fail on its own, and the inventory's addresses are not used",

@@ -54,8 +54,8 @@ impl Upgrade {
             VersionStep::NeverBack => goes_back,
             VersionStep::Through(release) => old < release && new[..2] > release[..2],
             VersionStep::Beside(mark) => {
-                let former = version(after, mark).map(|[former, ..]| former);
-                new_major < major || new_major > major && former != Some(major)
+                let previous = version(after, mark).map(|[previous, ..]| previous);
+                new_major < major || new_major > major && previous != Some(major)
             }
             VersionStep::Base => false,
         }
@@ -66,9 +66,9 @@ impl Upgrade {
         let VersionStep::Beside(mark) = self.step else {
             return None;
         };
-        let [former, ..] = version(before, mark)?;
-        let has_it = |mark| version(after, mark).is_some_and(|[major, ..]| major == former);
-        (!has_it(mark) && !has_it(self.mark)).then(|| format!("{mark}{former}"))
+        let [previous, ..] = version(before, mark)?;
+        let has_it = |mark| version(after, mark).is_some_and(|[major, ..]| major == previous);
+        (!has_it(mark) && !has_it(self.mark)).then(|| format!("{mark}{previous}"))
     }
 }
 

@@ -15,7 +15,7 @@ use super::DeniedPath;
 /// A `%`, encoded any number of times.
 const PERCENT: &str = "%(?:25)*";
 /// What only some routers take for a slash.
-const ODD_SLASH: &str = r"(?:\x5c|%(?:25)*(?:2f|5c))";
+const AMBIGUOUS_SLASH: &str = r"(?:\x5c|%(?:25)*(?:2f|5c))";
 const SLASH: &str = r"(?:[/\x5c]|%(?:25)*(?:2f|5c))";
 /// What some routers trim from a segment.
 const SPACE: &str = r"(?:[\x00-\x20\x85\xa0\xc2]|%(?:25)*(?:[01][0-9a-f]|20|85|a0|c2))";
@@ -27,11 +27,11 @@ const UNDECIDED: &str = r"(?:;|%(?:25)*3b)[^/?]*(?:\x5c|%(?:25)*(?:2f|5c))";
 const END: &str = "$|[;?#]|%(?:25)*(?:00|23|3b|3f)";
 const DOT: &str = "(?:[.]|%(?:25)*2e)";
 /// Nginx reads no word of more than 4,096 bytes.
-const LONGEST: usize = 4000;
+const MAX_LENGTH: usize = 4000;
 
 /// Requests that an edge refuses.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
-pub(crate) struct Refusal {
+pub(crate) struct RejectedRequests {
     /// A sentence for the readers of the configuration.
     pub(crate) what: String,
     pub(crate) pattern: String,
@@ -52,14 +52,14 @@ pub(crate) fn double_slash() -> String {
 
 /// The rest of the refusals of a site, from its guarded and denied paths.
 #[derive(Debug)]
-pub(crate) struct Spellings<'a> {
+pub(crate) struct AmbiguousPaths<'a> {
     /// The paths of its routes.
     routes: Vec<&'a str>,
-    refusals: Vec<Refusal>,
+    refusals: Vec<RejectedRequests>,
     has_guards: bool,
 }
 
-impl<'a> Spellings<'a> {
+impl<'a> AmbiguousPaths<'a> {
     pub(crate) fn of(routes: impl IntoIterator<Item = &'a str>) -> Self {
         Self {
             routes: routes.into_iter().collect(),
@@ -92,7 +92,7 @@ impl<'a> Spellings<'a> {
             let end = path.ends_with('/').then(|| format!("(?:{SLASH}|[?#]|$)"));
             segments.chain(end).collect()
         });
-        self.push(Refusal {
+        self.push(RejectedRequests {
             what: format!("Other spellings of {route}, which a service may read as another path."),
             pattern,
             except,
@@ -108,7 +108,7 @@ impl<'a> Spellings<'a> {
             true => SLASH,
             false => "",
         };
-        self.push(Refusal {
+        self.push(RejectedRequests {
             what: format!("A service may read //{first} as a host, and what follows as the path."),
             pattern: fitting(first, "", |part| match part == first {
                 true => format!("/{SLASH}+{}{end}", word(part)),
@@ -118,12 +118,12 @@ impl<'a> Spellings<'a> {
         });
     }
 
-    pub(crate) fn refusals(mut self) -> Vec<Refusal> {
+    pub(crate) fn refusals(mut self) -> Vec<RejectedRequests> {
         if self.has_guards {
             let tab = r"[^?]*(?:%0[9ad]|[\x09\x0a\x0d])";
-            self.refusals.push(Refusal {
+            self.refusals.push(RejectedRequests {
                 what: "Routers disagree on where the segments of these paths begin.".to_owned(),
-                pattern: format!("(?:/(?:/+[^/?]*)?{ODD_SLASH}|{GAP}*{UNDECIDED}|{tab})"),
+                pattern: format!("(?:/(?:/+[^/?]*)?{AMBIGUOUS_SLASH}|{GAP}*{UNDECIDED}|{tab})"),
                 except: String::new(),
             });
         }
@@ -135,7 +135,7 @@ impl<'a> Spellings<'a> {
             return;
         }
         let mut meant = vec![plain];
-        for route in routes_among_spellings(path, is_exact, &self.routes) {
+        for route in ambiguous_routes(path, is_exact, &self.routes) {
             meant.push(match path.strip_suffix('/') == Some(route) {
                 true => escaped(route) + "(?:[?]|$)",
                 false => literal(route),
@@ -143,7 +143,7 @@ impl<'a> Spellings<'a> {
         }
         let except = format!("(?-i:{})", meant.join("|"));
         self.has_guards = true;
-        self.push(Refusal {
+        self.push(RejectedRequests {
             what: format!("Other spellings of {path}."),
             pattern: fitting(path, &except, |part| {
                 any_reading(part, is_exact && part == path)
@@ -152,7 +152,7 @@ impl<'a> Spellings<'a> {
         });
     }
 
-    fn push(&mut self, refusal: Refusal) {
+    fn push(&mut self, refusal: RejectedRequests) {
         if !self.refusals.contains(&refusal) {
             self.refusals.push(refusal);
         }
@@ -160,11 +160,7 @@ impl<'a> Spellings<'a> {
 }
 
 /// The routes whose own path is another spelling of this one, such as `/admin.css` beside `/admin/`. They are meant as they are written.
-pub(crate) fn routes_among_spellings<'r>(
-    path: &str,
-    is_exact: bool,
-    routes: &[&'r str],
-) -> Vec<&'r str> {
+pub(crate) fn ambiguous_routes<'r>(path: &str, is_exact: bool, routes: &[&'r str]) -> Vec<&'r str> {
     let bare = path.trim_end_matches('/').to_ascii_lowercase();
     let is_spelling = |route: &&str| {
         let lower = route.to_ascii_lowercase();
@@ -196,9 +192,9 @@ fn any_reading(path: &str, is_exact: bool) -> String {
 /// The pattern of a path, or of as much of its beginning as fits beside the exceptions. That refuses more, from about 80 characters on.
 fn fitting(mut path: &str, except: &str, pattern: impl Fn(&str) -> String) -> String {
     loop {
-        let whole = pattern(path);
-        if whole.len() + except.len() <= LONGEST || path.len() <= 2 {
-            return whole;
+        let full_pattern = pattern(path);
+        if full_pattern.len() + except.len() <= MAX_LENGTH || path.len() <= 2 {
+            return full_pattern;
         }
         path = &path[..path.floor_char_boundary(path.len() - 1)];
     }

@@ -4,8 +4,8 @@
 
 use std::collections::BTreeMap;
 
-use super::runbook_line::{act, lines_of_words};
-use super::{Act, Text};
+use super::runbook_line::{act, tokenize};
+use super::{MemberAction, Text};
 use crate::literal::{Name, SecretName};
 use crate::model::leaves::short_digest;
 
@@ -88,7 +88,7 @@ pub struct AutomatedStep {
     /// Whether its programs are told that the command still runs, so that they can end with it.
     pub is_attached: bool,
     /// What the operator is asked before it, because only the earlier steps can show what it will do.
-    pub question: Option<&'static str>,
+    pub prompt: Option<&'static str>,
     /// Its title in the journals of an earlier release.
     pub formerly: Option<String>,
     pub(crate) lines: Vec<Vec<String>>,
@@ -104,7 +104,7 @@ pub enum Effect {
     /// It overwrites or deletes data.
     Destroy,
     /// A precaution, without which the operator may go on.
-    Try,
+    Trial,
     /// It is repeated until it succeeds.
     Wait,
     /// A rolling restart of those of its members that run.
@@ -127,7 +127,7 @@ pub enum Effect {
 
 /// Which member of a group an act is for, when its step runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Pick {
+pub enum MemberSelector {
     /// The one that it names.
     Named,
     /// The primary.
@@ -139,18 +139,18 @@ pub enum Pick {
     /// The named one if it runs and its host answers, and else nobody.
     Running,
     /// The one with the group's recovered server, or else the best place for that.
-    Past,
+    RecoveryServer,
     /// The named one if its host answers and has its container, which does not run; else nobody.
     Stopped,
 }
 
-impl Pick {
+impl MemberSelector {
     const PREFIXES: [(&str, Self); 6] = [
         ("primary:", Self::Primary),
         ("any:", Self::Any),
         ("at:", Self::At),
         ("running:", Self::Running),
-        ("past:", Self::Past),
+        ("past:", Self::RecoveryServer),
         ("stopped:", Self::Stopped),
     ];
 
@@ -177,21 +177,21 @@ impl Automation {
                 None => format!("run {cluster} {verb} {subject}"),
             },
         };
-        let options = self.parameters.iter().filter_map(|own| {
-            let name = &own.name;
-            let value = match own.kind {
+        let options = self.parameters.iter().filter_map(|parameter| {
+            let name = &parameter.name;
+            let value = match parameter.kind {
                 ParameterKind::Found => return None,
                 ParameterKind::Time | ParameterKind::Position => "TIME".to_owned(),
                 ParameterKind::Member => "MEMBER".to_owned(),
                 ParameterKind::Flag => "yes".to_owned(),
                 ParameterKind::Text => placeholder(name),
             };
-            let option = match (head.starts_with("run "), own.kind) {
+            let option = match (head.starts_with("run "), parameter.kind) {
                 (true, _) => format!("--set {name}={value}"),
                 (false, ParameterKind::Flag) => format!("--{name}"),
                 (false, _) => format!("--{name} {value}"),
             };
-            Some(match own.is_required {
+            Some(match parameter.is_required {
                 true => format!(" {option}"),
                 false => format!(" [{option}]"),
             })
@@ -234,14 +234,14 @@ impl Automation {
 
     /// What the manual steps show for the parameters.
     pub(super) fn placeholders(&self) -> Values {
-        let shown = self.parameters.iter().map(|own| {
-            let shown = match own.kind == ParameterKind::Time {
+        let display = self.parameters.iter().map(|parameter| {
+            let display = match parameter.kind == ParameterKind::Time {
                 true => "DATE TIME+00".to_owned(),
-                false => placeholder(&own.name),
+                false => placeholder(&parameter.name),
             };
-            (own.name.clone(), shown)
+            (parameter.name.clone(), display)
         });
-        shown.collect()
+        display.collect()
     }
 }
 
@@ -267,7 +267,7 @@ impl AutomatedStep {
             must_fail: false,
             until: None,
             is_attached: false,
-            question: None,
+            prompt: None,
             formerly: None,
             lines: Vec::new(),
         }
@@ -295,7 +295,7 @@ impl AutomatedStep {
             "check" | "check-fails" => Effect::Check,
             "change" => Effect::Change,
             "destroy" => Effect::Destroy,
-            "try" => Effect::Try,
+            "try" => Effect::Trial,
             "wait" => Effect::Wait,
             "restart" => Effect::Restart,
             "stop-clients" => Effect::StopClients,
@@ -310,7 +310,7 @@ impl AutomatedStep {
         Some(Self {
             must_fail,
             is_attached: attached.is_some(),
-            lines: lines_of_words(text),
+            lines: tokenize(text),
             ..Self::new(id, effect, title)
         })
     }
@@ -319,20 +319,22 @@ impl AutomatedStep {
     ///
     /// # Errors
     /// A line is no act.
-    pub fn acts(&self, values: &Values) -> Result<Vec<(Pick, Name, Act)>, String> {
+    pub fn actions(
+        &self,
+        values: &Values,
+    ) -> Result<Vec<(MemberSelector, Name, MemberAction)>, String> {
         let acts = self.lines.iter().map(|line| {
-            let mut words: Vec<String> = line.iter().map(|word| filled(word, values)).collect();
-            let mut pick = Pick::Named;
-            for (prefix, meant) in Pick::PREFIXES {
-                if let Some(member) = words.get(1).and_then(|word| word.strip_prefix(prefix)) {
-                    (pick, words[1]) = (meant, member.to_owned());
+            let mut args: Vec<String> = line.iter().map(|word| filled(word, values)).collect();
+            let mut pick = MemberSelector::Named;
+            for (prefix, meant) in MemberSelector::PREFIXES {
+                if let Some(member) = args.get(1).and_then(|word| word.strip_prefix(prefix)) {
+                    (pick, args[1]) = (meant, member.to_owned());
                 }
             }
-            let (member, mut act) = act(words.clone())?;
-            if let Act::Instead(texts) = &mut act {
+            let (member, mut act) = act(args.clone())?;
+            if let MemberAction::Instead(texts) = &mut act {
                 // A value is never a symbol of the plan.
-                for (text, (word, written)) in texts.iter_mut().zip(words.iter().zip(line).skip(2))
-                {
+                for (text, (word, written)) in texts.iter_mut().zip(args.iter().zip(line).skip(2)) {
                     if word != written {
                         *text = Text::literal(word);
                     }

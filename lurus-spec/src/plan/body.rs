@@ -6,8 +6,8 @@
 use std::collections::BTreeSet;
 use std::sync::{Arc, OnceLock};
 
-use super::{Symbol, Text, holes_of_tree};
-use crate::yaml::{Form, Node};
+use super::{Symbol, Text, tree_placeholders};
+use crate::yaml::{Node, Template};
 
 /// The content of a file, before its holes are filled.
 #[derive(Clone, Debug)]
@@ -32,41 +32,41 @@ pub enum Body {
 #[derive(Debug)]
 pub struct Tree {
     node: Node,
-    print: fn(&Node) -> Form<Text>,
-    holes: OnceLock<BTreeSet<Symbol>>,
-    printed: OnceLock<Form<Text>>,
+    print: fn(&Node) -> Template<Text>,
+    placeholders: OnceLock<BTreeSet<Symbol>>,
+    printed: OnceLock<Template<Text>>,
 }
 
 impl Body {
     /// A YAML tree whose strings may carry tokens.
     pub fn yaml(node: Node) -> Self {
-        Self::Yaml(Tree::new(node, |node| Form::yaml(node, 0, Text::open)))
+        Self::Yaml(Tree::new(node, |node| Template::yaml(node, 0, Text::open)))
     }
 
     /// A JSON tree whose strings may carry tokens.
     pub fn json(node: Node) -> Self {
-        Self::Json(Tree::new(node, |node| Form::json(node, Text::open)))
+        Self::Json(Tree::new(node, |node| Template::json(node, Text::open)))
     }
 
     /// Whether it has holes. A file without holes is the same for every member.
-    pub(crate) fn has_holes(&self) -> bool {
+    pub(crate) fn has_placeholders(&self) -> bool {
         match self {
             Self::Lines(text) | Self::Commented(_, text) | Self::Plain(text) | Self::Xml(text) => {
-                text.holes().next().is_some()
+                text.placeholders().next().is_some()
             }
             Self::Verbatim(_) => false,
-            Self::Yaml(tree) | Self::Json(tree) => !tree.holes().is_empty(),
+            Self::Yaml(tree) | Self::Json(tree) => !tree.placeholders().is_empty(),
         }
     }
 
     /// The symbols in its holes.
-    pub(crate) fn holes(&self) -> BTreeSet<Symbol> {
+    pub(crate) fn placeholders(&self) -> BTreeSet<Symbol> {
         match self {
             Self::Lines(text) | Self::Commented(_, text) | Self::Plain(text) | Self::Xml(text) => {
-                text.holes().cloned().collect()
+                text.placeholders().cloned().collect()
             }
             Self::Verbatim(_) => BTreeSet::new(),
-            Self::Yaml(tree) | Self::Json(tree) => tree.holes().clone(),
+            Self::Yaml(tree) | Self::Json(tree) => tree.placeholders().clone(),
         }
     }
 
@@ -85,11 +85,11 @@ impl Body {
 }
 
 impl Tree {
-    fn new(node: Node, print: fn(&Node) -> Form<Text>) -> Arc<Self> {
+    fn new(node: Node, print: fn(&Node) -> Template<Text>) -> Arc<Self> {
         Arc::new(Self {
             node,
             print,
-            holes: OnceLock::new(),
+            placeholders: OnceLock::new(),
             printed: OnceLock::new(),
         })
     }
@@ -99,12 +99,13 @@ impl Tree {
         &self.node
     }
 
-    fn holes(&self) -> &BTreeSet<Symbol> {
-        self.holes.get_or_init(|| holes_of_tree(&self.node))
+    fn placeholders(&self) -> &BTreeSet<Symbol> {
+        self.placeholders
+            .get_or_init(|| tree_placeholders(&self.node))
     }
 
     /// Its text except for the strings with holes: all members read the rest, which is printed once.
-    fn printed(&self) -> &Form<Text> {
+    fn printed(&self) -> &Template<Text> {
         self.printed.get_or_init(|| (self.print)(&self.node))
     }
 }

@@ -5,7 +5,7 @@ use crate::localization::Words;
 
 /// How clients outside the cluster connect to a store, for the cluster's README.
 #[derive(Clone, Debug)]
-pub(crate) struct WayIn {
+pub(crate) struct ClientRoute {
     pub(crate) title: Words,
     /// Markdown, each with the text to copy that follows it.
     pub(crate) paragraphs: Vec<(Words, Option<String>)>,
@@ -14,9 +14,9 @@ pub(crate) struct WayIn {
 /// A store that no component uses, and that is open to no network.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
-pub struct Unreachable {
+pub struct UnreachableStore {
     /// Its name.
     pub store: Name,
     /// The component that clients would connect to: its proxy, or the store itself.
-    pub entrance: Name,
+    pub entry_point: Name,
 }

@@ -8,7 +8,7 @@ use crate::literal::Name;
 pub(crate) struct ClientProbe {
     pub(crate) component: Name,
     /// What it tries, such as `a write through haproxy`. The same on each host that tries it.
-    pub(crate) what: String,
+    pub(crate) description: String,
     pub(crate) member: Member,
     /// Whether it runs on the member's host, instead of in its container.
     pub(crate) is_on_host: bool,

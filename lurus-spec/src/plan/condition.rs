@@ -12,5 +12,5 @@ pub struct Condition {
     /// The members that are counted.
     pub of: Vec<Name>,
     /// How many of them have to run.
-    pub at_least: usize,
+    pub minimum: usize,
 }

@@ -120,7 +120,7 @@ impl Container {
         &'a self,
         dir: &'a ConfigDir,
     ) -> Vec<(&'a FileMount, &'a ConfigFile)> {
-        let mounts = self.files.iter().filter(|own| own.directory == dir.mount);
+        let mounts = self.files.iter().filter(|item| item.directory == dir.mount);
         let by_name =
             LazyCell::new(|| BTreeMap::from_iter(dir.files.iter().map(|file| (&*file.name, file))));
         let found = mounts.filter_map(|mount| {

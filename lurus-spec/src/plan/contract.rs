@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::member_list::MemberList;
-use super::{MemberSteps, Order, Resizing, Text};
+use super::{MemberCommand, MemberSteps, Resizing, Text};
 use crate::literal::Name;
 use crate::localization::Words;
 
@@ -45,7 +45,7 @@ pub struct MembershipContract {
     pub caught_up: Option<Vec<Text>>,
     /// Takes a member that is no longer described out of the group, before it stops or after it has died.
     /// [`Membership::NAME`] stands for its name.
-    pub remove: Option<Order>,
+    pub remove: Option<MemberCommand>,
     /// Drops all that is not a described member from the list of the member in which it runs.
     pub forget: Option<Vec<Text>>,
     /// For each member that is meant to lead, a command that takes the lead back. It succeeds at once if the member has it.
@@ -57,9 +57,9 @@ pub struct MembershipContract {
     /// from [`Details::automate`](super::Details::automate). [`Membership::NAME`] stands for a surviving member.
     pub recover: Option<String>,
     /// For a program that has to be on its group's list before it starts: how each additional member gets there.
-    pub admit: BTreeMap<Name, Joining>,
+    pub admit: BTreeMap<Name, JoinMethod>,
     /// The same for a member that has lost its data.
-    pub readmit: BTreeMap<Name, Joining>,
+    pub readmit: BTreeMap<Name, JoinMethod>,
     /// Whether a member that was down during a restore drops its own data when it returns, and takes that of the others.
     /// Only then can `restore --without` leave it out. [`Transfer::Rebuilt`] promises less: it is about members that start empty.
     pub may_miss_a_restore: bool,
@@ -86,7 +86,7 @@ impl MembershipContract {
     }
 
     /// The order that takes this member out of the group.
-    pub fn removal_of(&self, member: &Name) -> Option<Order> {
+    pub fn removal_of(&self, member: &Name) -> Option<MemberCommand> {
         let mut order = self.remove.clone()?;
         for word in order
             .command
@@ -127,11 +127,11 @@ impl Membership {
 
 /// How a member without data joins.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Joining {
+pub struct JoinMethod {
     /// Removes from the list what an interrupted attempt has left there.
-    pub forget: Order,
+    pub forget: MemberCommand,
     /// Puts it on the list.
-    pub admit: Order,
+    pub admit: MemberCommand,
     /// Its command for the first start.
     pub first: Vec<Text>,
     /// What that prints once the member has joined.

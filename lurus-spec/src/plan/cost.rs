@@ -50,9 +50,9 @@ pub struct Steps {
 
 impl Steps {
     /// A rolling restart, primary last.
-    pub fn renewed(says: Words) -> Self {
+    pub fn renewed(description: Words) -> Self {
         Self {
-            says,
+            says: description,
             first: None,
             renews: true,
             last: None,

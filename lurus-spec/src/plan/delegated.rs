@@ -12,5 +12,5 @@ pub(crate) struct Delegated {
     /// The certificates that it orders by ACME.
     pub(crate) certificates: BTreeSet<Name>,
     /// The certificates that an edge of the description still orders itself.
-    pub(crate) kept_certificates: BTreeSet<Name>,
+    pub(crate) retained_certificates: BTreeSet<Name>,
 }

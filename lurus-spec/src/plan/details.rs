@@ -6,7 +6,7 @@ use std::fmt;
 use serde::Serialize;
 
 use super::automation::Automation;
-use super::client_access::WayIn;
+use super::client_access::ClientRoute;
 use super::temporary_login::TemporaryLogin;
 use super::{ClientProbe, Resources, Workload, checked};
 use crate::guarantees::{Fact, Kind, Writer};
@@ -25,7 +25,7 @@ pub struct Details {
     pub(crate) temporary_logins: BTreeMap<SecretName, TemporaryLogin>,
     pub(crate) facts: Vec<Fact>,
     pub(crate) data_settings: Vec<(Name, &'static str, String)>,
-    pub(crate) ways_in: Vec<WayIn>,
+    pub(crate) client_routes: Vec<ClientRoute>,
 }
 
 impl Details {
@@ -128,8 +128,14 @@ impl Details {
     #[track_caller]
     pub fn workload_mut(&mut self, name: &Name) -> &mut Workload {
         let origin = Origin::caller();
-        let at = self.workloads.partition_point(|own| own.name < *name);
-        if let Some(workload) = self.workloads.get_mut(at).filter(|own| own.name == *name) {
+        let at = self
+            .workloads
+            .partition_point(|workload| workload.name < *name);
+        if let Some(workload) = self
+            .workloads
+            .get_mut(at)
+            .filter(|workload| workload.name == *name)
+        {
             return workload;
         }
         let unknown = self.unknown.entry(name.clone()).or_insert_with(|| {

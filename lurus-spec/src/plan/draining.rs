@@ -12,9 +12,9 @@ use crate::literal::{Duration, Name};
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Draining {
     /// Followed by seconds and servers: sends these no new requests, and waits for the running ones, each of which may take so long.
-    pub take_out: Vec<String>,
+    pub drain: Vec<String>,
     /// Followed by seconds and servers: after so long, sends requests to these again. Without servers, to all.
-    pub put_back: Vec<String>,
+    pub undrain: Vec<String>,
     /// Prints the servers that are out, one on each line.
     pub list: Vec<String>,
     /// For each member that requests reach, the servers through which they do: itself, or proxies and clients on its host.

@@ -15,7 +15,7 @@ use crate::localization::Words;
 ///
 /// If it could not compare, it exits with another code, and its last line says why.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Comparison {
+pub struct DriftCheck {
     /// What is compared: `databases and roles`.
     pub what: Words,
     /// The members that can be asked. The first one that runs is asked; each of them gives the same answer.
@@ -24,8 +24,8 @@ pub struct Comparison {
     pub command: Vec<String>,
 }
 
-impl Comparison {
+impl DriftCheck {
     /// The series with which metrics name a difference, in their label `what`. A host writes it into the file of this name in
-    /// [`told_by_tasks`](crate::plan::told_by_tasks).
+    /// [`task_metrics_dir`](crate::plan::task_metrics_dir).
     pub const SERIES: &'static str = "described_differences";
 }

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use super::{Outside, PortName, Remote};
+use super::{ExternalClients, ExternalServer, PortName};
 use crate::literal::{Cidr, DomainName, Duration, HostName, Name, Port};
 use crate::report::Origin;
 
@@ -53,10 +53,15 @@ impl Access {
     }
 
     /// The sources of its connections.
-    pub(crate) fn sources(&self) -> Vec<Outside> {
+    pub(crate) fn sources(&self) -> Vec<ExternalClients> {
         match self.open_to.is_empty() {
-            true => vec![Outside::Anyone],
-            false => self.open_to.iter().copied().map(Outside::Network).collect(),
+            true => vec![ExternalClients::Anyone],
+            false => self
+                .open_to
+                .iter()
+                .copied()
+                .map(ExternalClients::Network)
+                .collect(),
         }
     }
 }
@@ -88,7 +93,7 @@ pub struct Route {
     /// Whether all requests of a client go to the same member.
     pub sticky: bool,
     /// The idle timeout: the longest pause within a request or a response.
-    pub patience: Duration,
+    pub idle_timeout: Duration,
     /// Where it was described.
     pub origin: Origin,
 }
@@ -104,9 +109,9 @@ pub enum Destination {
         port: PortName,
     },
     /// A server outside the cluster.
-    Outside(Remote),
+    External(ExternalServer),
     /// No server: this component forwards no such requests, or is not deployed.
-    Nobody(Name),
+    Unrouted(Name),
 }
 
 impl Route {
@@ -121,7 +126,7 @@ impl Edge {
         routes
             .filter_map(|route| match &route.to {
                 Destination::Group { group, port } => Some((group, port)),
-                Destination::Outside(_) | Destination::Nobody(_) => None,
+                Destination::External(_) | Destination::Unrouted(_) => None,
             })
             .collect()
     }
@@ -131,8 +136,8 @@ impl fmt::Display for Destination {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Group { group, port } => write!(f, "{group} {port}"),
-            Self::Outside(remote) => write!(f, "{remote}"),
-            Self::Nobody(component) => write!(f, "{component}"),
+            Self::External(remote) => write!(f, "{remote}"),
+            Self::Unrouted(component) => write!(f, "{component}"),
         }
     }
 }

@@ -6,9 +6,9 @@ use crate::literal::Name;
 
 /// By group and port, the groups that lead to the same endpoint on hosts where that group has no member.
 #[derive(Clone, Debug)]
-pub(crate) struct StandIns(pub(crate) BTreeMap<(Name, String), Vec<Name>>);
+pub(crate) struct FallbackProxies(pub(crate) BTreeMap<(Name, String), Vec<Name>>);
 
-impl StandIns {
+impl FallbackProxies {
     /// A group, and then those that stand in for it at a port.
     pub(crate) fn with<'a>(
         &'a self,

@@ -15,7 +15,7 @@ pub struct Flow {
     /// On which of its ports.
     pub port: PortName,
     /// Whether each member connects to those of its own host only.
-    pub beside: bool,
+    pub same_host_only: bool,
 }
 
 impl Flow {
@@ -25,7 +25,7 @@ impl Flow {
             from: from.clone(),
             to: to.clone(),
             port: port.clone(),
-            beside: false,
+            same_host_only: false,
         }
     }
 }
@@ -38,12 +38,12 @@ pub struct Ingress {
     /// The port.
     pub port: PortName,
     /// The source of the connections.
-    pub from: Outside,
+    pub from: ExternalClients,
 }
 
 /// Clients outside the cluster.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Outside {
+pub enum ExternalClients {
     /// Anyone.
     Anyone,
     /// Clients on this network.
@@ -56,7 +56,7 @@ pub struct Egress {
     /// The source of the connections.
     pub from: Name,
     /// Where to.
-    pub to: Remote,
+    pub to: ExternalServer,
 }
 
 /// Members of a workload open connections to a port outside the cluster, where only the network of the destination is
@@ -73,14 +73,14 @@ pub struct EgressNetwork {
 
 /// An address outside the cluster.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Remote {
+pub struct ExternalServer {
     /// The name by which it is found.
     pub host: DomainName,
     /// The port.
     pub port: Port,
 }
 
-impl fmt::Display for Remote {
+impl fmt::Display for ExternalServer {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}:{}", self.host, self.port)
     }

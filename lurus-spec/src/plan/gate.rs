@@ -1,7 +1,7 @@
 //! What a rollout waits for before it restarts the next member: the steps of a component's check that the component declares as gates.
 
 use crate::literal::Name;
-use crate::plan::{Act, Instruction, Plan, Procedure, ProcedureKind};
+use crate::plan::{Instruction, MemberAction, Plan, Procedure, ProcedureKind};
 
 /// Declares that a rollout repeats a step of a check until it prints its expected output.
 ///
@@ -62,7 +62,7 @@ impl Gate {
 #[derive(Clone, Debug)]
 pub struct GatedStep<'p> {
     /// The commands, each with its member.
-    pub acts: &'p [(Name, Act)],
+    pub actions: &'p [(Name, MemberAction)],
     /// What they print.
     pub expect: &'p str,
     /// When that holds.
@@ -79,8 +79,9 @@ impl Instruction {
 
     /// The expected output, if a program can run the step and compare it.
     fn comparable(&self) -> Option<&str> {
-        let mut acts = self.acts.iter();
-        let runs = acts.all(|(_, act)| matches!(act, Act::Run(_) | Act::OnHost(_)));
+        let mut acts = self.actions.iter();
+        let runs =
+            acts.all(|(_, act)| matches!(act, MemberAction::Run(_) | MemberAction::OnHost(_)));
         self.expect.as_deref().filter(|_| runs)
     }
 }
@@ -102,7 +103,7 @@ fn gates(procedures: &[Procedure]) -> Vec<GatedStep<'_>> {
             false => implied(check, at == 0),
         };
         Some(GatedStep {
-            acts: &step.acts,
+            actions: &step.actions,
             expect,
             gate,
         })
@@ -158,7 +159,7 @@ mod tests {
 
     #[test]
     fn without_declarations_each_step_with_an_output_is_a_gate() {
-        let log = Instruction::read_why(&name!("store-1")).expect("ready");
+        let log = Instruction::show_exit_log(&name!("store-1")).expect("ready");
         let check = check(vec![log, step("| a | 0 |"), step("b")]);
         let found: Vec<_> = gates(&check).into_iter().map(|step| step.gate).collect();
         let first = Gate::new("It is up");

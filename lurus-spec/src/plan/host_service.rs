@@ -49,7 +49,7 @@ pub struct KernelSetting {
 
 /// A virtual IP address, which moves between the hosts of the group that listens on it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Floating {
+pub struct FloatingIp {
     /// The address.
     pub ip: Ip,
     /// The group that serves it.

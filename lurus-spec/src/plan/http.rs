@@ -10,7 +10,7 @@ pub(crate) struct ServedDetails {
     /// Where its routes for assets were described.
     pub(crate) assets: Vec<Origin>,
     /// The settings that an edge of the platform would ignore, by their options.
-    pub(crate) own_settings: Vec<(&'static str, Origin)>,
+    pub(crate) proxy_only_settings: Vec<(&'static str, Origin)>,
     pub(crate) compresses: bool,
     /// How its edge orders certificates.
     pub(crate) acme: Option<Acme>,

@@ -7,39 +7,39 @@ use std::collections::BTreeMap;
 
 use crate::literal::{HostName, Ip, Name};
 use crate::model::Inventory;
-use crate::plan::{Member, Plan, StandIns, Workload};
+use crate::plan::{FallbackProxies, Member, Plan, Workload};
 
 /// Where to find each member of a plan.
 #[derive(Debug)]
 pub struct Index<'a> {
     pub(crate) inventory: &'a Inventory,
-    stand_ins: &'a StandIns,
+    fallback_proxies: &'a FallbackProxies,
     members: BTreeMap<&'a Name, (&'a Workload, &'a Member)>,
     of_hosts: BTreeMap<&'a Name, &'a Member>,
-    beside: BTreeMap<&'a Name, BTreeMap<&'a HostName, Vec<&'a Member>>>,
+    by_host: BTreeMap<&'a Name, BTreeMap<&'a HostName, Vec<&'a Member>>>,
 }
 
 impl<'a> Index<'a> {
     /// The index of a plan.
     pub fn of(plan: &'a Plan) -> Self {
-        let members = plan.members().map(|own| (&own.1.name, own)).collect();
-        let mut beside: BTreeMap<_, BTreeMap<_, Vec<_>>> = BTreeMap::new();
+        let members = plan.members().map(|item| (&item.1.name, item)).collect();
+        let mut colocated: BTreeMap<_, BTreeMap<_, Vec<_>>> = BTreeMap::new();
         for (workload, member) in plan.members() {
-            let hosts = beside.entry(&workload.name).or_default();
+            let hosts = colocated.entry(&workload.name).or_default();
             hosts.entry(&member.host).or_default().push(member);
         }
         let of_hosts = plan.host_services.iter().map(|service| &service.member);
         Self {
             inventory: &plan.inventory,
-            stand_ins: &plan.stand_ins,
+            fallback_proxies: &plan.fallback_proxies,
             members,
             of_hosts: of_hosts.map(|member| (&member.name, member)).collect(),
-            beside,
+            by_host: colocated,
         }
     }
 
     /// The member with this name, of a workload or of a host service.
-    pub fn placed(&self, name: &Name) -> Option<&'a Member> {
+    pub fn find_member(&self, name: &Name) -> Option<&'a Member> {
         let of_workload = self.member(name).map(|(_, member)| member);
         of_workload.or_else(|| self.of_hosts.get(name).copied())
     }
@@ -55,13 +55,13 @@ impl<'a> Index<'a> {
     }
 
     /// The member of a workload on a host: the one with the lowest index, if there are more.
-    pub fn beside(&self, workload: &Name, host: &HostName) -> Option<&'a Member> {
-        self.each_beside(workload, host).first().copied()
+    pub fn member_on_host(&self, workload: &Name, host: &HostName) -> Option<&'a Member> {
+        self.members_on(workload, host).first().copied()
     }
 
     /// All members of a workload on a host, by index.
-    pub(crate) fn each_beside(&self, workload: &Name, host: &HostName) -> &[&'a Member] {
-        let hosts = self.beside.get(workload);
+    pub(crate) fn members_on(&self, workload: &Name, host: &HostName) -> &[&'a Member] {
+        let hosts = self.by_host.get(workload);
         hosts
             .and_then(|hosts| hosts.get(host))
             .map_or(&[], Vec::as_slice)
@@ -69,8 +69,8 @@ impl<'a> Index<'a> {
 
     /// The members that clients on a host reach at a port of a workload: its own, or else those of one that stands in for it.
     pub(crate) fn serving(&self, workload: &Name, port: &str, host: &HostName) -> &[&'a Member] {
-        let mut all = self.stand_ins.with(workload, port);
-        let found = all.find(|group| self.beside(group, host).is_some());
-        found.map_or(&[], |group| self.each_beside(group, host))
+        let mut all = self.fallback_proxies.with(workload, port);
+        let found = all.find(|group| self.member_on_host(group, host).is_some());
+        found.map_or(&[], |group| self.members_on(group, host))
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::recovery_server::PastServer;
+use super::recovery_server::RecoveryServer;
 use super::removal_guard::RemovalGuard;
 use super::{ConfigFile, KernelSetting, PortName, Text};
 use crate::literal::Name;
@@ -15,11 +15,11 @@ pub struct Internal {
     /// ISO 8601 and UTC.
     pub access_log: Option<String>,
     /// How its recovered server is found.
-    pub past_server: Option<PastServer>,
+    pub past_server: Option<RecoveryServer>,
     /// What it is asked before other groups of its store are removed.
     pub removal_guard: Option<RemovalGuard>,
     /// Its values that follow from the inventory.
-    pub derived: Vec<Derived>,
+    pub derived: Vec<DerivedValue>,
     /// Whether its members copy each other's files, which depend on the processor architecture.
     pub needs_one_architecture: bool,
     /// The percentage of its host's disk that a member's volume takes; 0 if that has a fixed size.
@@ -30,13 +30,13 @@ pub struct Internal {
     pub queries: Option<Vec<Text>>,
     /// The workload and the port through which clients reach it, if that is a proxy.
     pub proxy: Option<(Name, PortName)>,
-    /// How its members obtain its [`Provided`](super::Provided) certificates, which operators then need not provide.
+    /// How its members obtain its [`ProvidedFiles`](super::ProvidedFiles) certificates, which operators then need not provide.
     pub issuer: Option<Issuer>,
     /// Kernel settings for the machines of the target `hosts` only. A member's [`kernel`](super::Workload::kernel) overrides them.
     pub(crate) host_kernel: Vec<KernelSetting>,
     /// COMPAT(0.3.0): files that members read only at start, and that a reload now replaces. They are not written, but stay in the digest
     /// that labels a container: another label would mean a new container.
-    pub(crate) former_files: Vec<ConfigFile>,
+    pub(crate) legacy_files: Vec<ConfigFile>,
     /// Tells by its name whether a file is a program that no description changes. The members of a host share these.
     pub(crate) is_program: Option<fn(&str) -> bool>,
     /// The headers of its HTTP probes, by name.
@@ -49,7 +49,7 @@ pub struct Internal {
 /// A value that the compiler has worked out, for `explain`.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
-pub struct Derived {
+pub struct DerivedValue {
     /// Its name in the generated file.
     pub key: &'static str,
     /// As the file has it.
@@ -60,7 +60,7 @@ pub struct Derived {
     pub from: &'static [&'static str],
 }
 
-impl Derived {
+impl DerivedValue {
     pub(crate) fn new(
         key: &'static str,
         value: impl ToString,

@@ -71,7 +71,7 @@ impl Workload {
 impl Build {
     /// The images that its Dockerfile reads. The names of its stages have no tag, and so are no images.
     pub fn bases(&self) -> Vec<Image> {
-        let named = self.recipe.lines().filter_map(|line| {
+        let named = self.dockerfile.lines().filter_map(|line| {
             let mut words = line.split_whitespace();
             match words.next()? {
                 "FROM" => words.find(|word| !word.starts_with("--")),
@@ -89,10 +89,10 @@ mod tests {
 
     #[test]
     fn a_build_needs_every_image_that_it_reads() {
-        let recipe = "# FROM no:1\nFROM --platform=linux/amd64 a.lan/base:1 AS build\nFROM build\n\
+        let dockerfile = "# FROM no:1\nFROM --platform=linux/amd64 a.lan/base:1 AS build\nFROM build\n\
                       COPY --from=build /a /a\nCOPY --chown=1 --from=b.lan/tool:2 /b /b\n";
-        let recipe = recipe.to_owned();
-        let bases = Build { recipe }.bases();
+        let dockerfile = dockerfile.to_owned();
+        let bases = Build { dockerfile }.bases();
         let bases: Vec<String> = bases.iter().map(ToString::to_string).collect();
         assert_eq!(bases, ["a.lan/base:1", "b.lan/tool:2"]);
     }

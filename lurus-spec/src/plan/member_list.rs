@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 
 use crate::literal::Name;
 
-/// Its commands run in any voting member. Their words may have symbols, and [`Order::FOUND`](super::Order::FOUND) for an ID.
+/// Its commands run in any voting member. Their words may have symbols, and [`MemberCommand::FOUND`](super::MemberCommand::FOUND) for an ID.
 #[derive(Clone, Debug)]
 pub struct MemberList {
     /// Prints the list. It fails without a quorum.
     pub list: Vec<String>,
     /// Reads that.
-    pub read: fn(&str) -> Vec<Listed>,
+    pub read: fn(&str) -> Vec<ListedMember>,
     /// Takes a member off the list.
     pub remove: Vec<String>,
     /// Gives a learner its vote. It fails until the learner has caught up.
@@ -43,7 +43,7 @@ pub struct Entry {
 
 /// A line of the list.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Listed {
+pub struct ListedMember {
     /// What the store calls it.
     pub id: String,
     /// Empty until it has started once.

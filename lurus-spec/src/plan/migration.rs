@@ -43,8 +43,8 @@ impl Plan {
         let mut by_component = BTreeMap::<_, Vec<_>>::new();
         for workload in &self.workloads {
             if let Some(migration) = &workload.migration {
-                let own = by_component.entry(&workload.component).or_default();
-                own.push((workload, migration));
+                let workloads = by_component.entry(&workload.component).or_default();
+                workloads.push((workload, migration));
             }
         }
         let steps = self.order.iter();
@@ -62,14 +62,19 @@ impl Plan {
     pub fn before_migration(&self, migrating: &Workload) -> Vec<&Workload> {
         let needs = needs_of(&self.order, &migrating.component);
         let mut by_component = BTreeMap::<_, Vec<_>>::new();
-        for own in &self.workloads {
-            if needs.contains(&own.component) || own.awaits(migrating) {
-                by_component.entry(&own.component).or_default().push(own);
+        for workload in &self.workloads {
+            if needs.contains(&workload.component) || workload.awaits(migrating) {
+                by_component
+                    .entry(&workload.component)
+                    .or_default()
+                    .push(workload);
             }
         }
         let steps = self.order.iter();
         let started = steps.filter_map(|step| by_component.remove(&step.component));
-        let earlier = started.flatten().take_while(|own| !own.awaits(migrating));
+        let earlier = started
+            .flatten()
+            .take_while(|workload| !workload.awaits(migrating));
         earlier.collect()
     }
 
@@ -85,7 +90,10 @@ impl Plan {
 /// Makes each component start after the migrating ones that have its image. If a migrating one needs it, it starts after the other
 /// needs of that one instead, so that the migration can run before both.
 pub(crate) fn after_migrations(steps: &mut [StartStep], workloads: &[Workload]) {
-    for migrating in workloads.iter().filter(|own| own.migration.is_some()) {
+    for migrating in workloads
+        .iter()
+        .filter(|workload| workload.migration.is_some())
+    {
         let needs = needs_of(steps, &migrating.component);
         let waiting = workloads.iter().filter(|other| other.awaits(migrating));
         for component in waiting.map(|other| &other.component) {

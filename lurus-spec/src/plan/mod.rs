@@ -112,7 +112,7 @@ mod workload;
 use std::collections::{BTreeMap, BTreeSet};
 
 use self::automation::Automation;
-use self::client_access::{Unreachable, WayIn};
+use self::client_access::{ClientRoute, UnreachableStore};
 use self::condition::Condition;
 use self::data_secrets::DataSecrets;
 use self::temporary_login::TemporaryLogin;
@@ -120,7 +120,7 @@ use crate::guarantees::Fact;
 use crate::literal::{Cidr, DomainName, HostName, Literal, Name, SecretName, Size};
 use crate::localization::Words;
 use crate::model::{
-    Encryption, Identity, Inventory, KeyForm, Prefix, RegistryLogin, SettingRecord,
+    Encryption, Identity, Inventory, KeyFormat, Prefix, RegistryLogin, SettingRecord,
 };
 use crate::report::Origin;
 use crate::yaml::Node;
@@ -129,49 +129,49 @@ pub use body::{Body, Tree};
 pub(crate) use client_probe::ClientProbe;
 pub use console::Console;
 pub use container::*;
-pub use contract::{Joining, Membership, MembershipContract, Transfer};
+pub use contract::{JoinMethod, Membership, MembershipContract, Transfer};
 pub use cost::{Cost, KeyCost, Steps};
 pub(crate) use delegated::Delegated;
 pub use details::Details;
 pub use draining::Draining;
-pub use drift_check::Comparison;
+pub use drift_check::DriftCheck;
 pub use edge::{Access, Destination, Edge, Route, ServedName};
-pub(crate) use fallback_proxies::StandIns;
-pub use flow::{Egress, EgressNetwork, Flow, Ingress, Outside, Remote};
+pub(crate) use fallback_proxies::FallbackProxies;
+pub use flow::{Egress, EgressNetwork, ExternalClients, ExternalServer, Flow, Ingress};
 pub use gate::{Gate, GatedStep};
-pub use host_service::{Floating, HostFile, HostService, KernelSetting};
+pub use host_service::{FloatingIp, HostFile, HostService, KernelSetting};
 pub(crate) use http::{Acme, DeniedPath, ServedDetails};
 pub use index::Index;
 pub use internal::Issuer;
-pub(crate) use internal::{Derived, Internal};
+pub(crate) use internal::{DerivedValue, Internal};
 pub use member::{Member, MemberPort};
 pub(crate) use migration::after_migrations;
 pub use migration::{Migration, MigrationGuard};
-pub use operation::{Act, Instruction, Procedure, ProcedureKind};
+pub use operation::{Instruction, MemberAction, Procedure, ProcedureKind};
 pub use order::StartStep;
 pub(crate) use order::{after_volume_owners, order};
 pub use platform::Platform;
 pub use platform_service::PlatformService;
-pub use provided_files::{Content, Provided};
-pub use resizing::{MemberSteps, MostMembers, Resizing};
+pub use provided_files::{Content, ProvidedFiles};
+pub use resizing::{MemberSteps, ResizeLimit, Resizing};
 pub use role::{Election, Elections, Role, RoleHolder};
 pub use rotation::{Rotation, RotationStep};
+pub(crate) use runbook::quote_for_runbook;
 pub use runbook::runbook;
-pub(crate) use runbook::runbook_words;
-pub use schedule::{Choice, Runs, Schedule};
-pub(crate) use schedule::{EXIT_STATUS, told_by_tasks};
+pub use schedule::{CronField, Schedule, TaskRuns};
+pub(crate) use schedule::{EXIT_STATUS, task_metrics_dir};
 pub(crate) use schedule::{UTC, similar_time_zone, time_zones};
-pub use scrape::{About, Scrape};
-pub use stored_peers::Remembered;
-pub use text::{Piece, PortName, Spelling, Symbol, Text, Whose};
-pub(crate) use text::{has_token_characters, holes_of_tree};
-pub use tls::{Encrypted, Handshake, Lookup, Order, Serves, Tls};
-pub use unsupported::{Said, Unsupported};
+pub use scrape::{Scrape, ScrapeSubject};
+pub use stored_peers::StoredPeers;
+pub use text::{Piece, PortName, SecretEncoding, Symbol, SymbolSubject, Text};
+pub(crate) use text::{has_token_characters, tree_placeholders};
+pub use tls::{EncryptionState, Handshake, MemberCommand, OutputLookup, ServerCertificate, Tls};
+pub use unsupported::{OptionUse, Unsupported};
 pub use workload::{
     Ask, Build, ConfigDir, ConfigFile, CpuFeatures, Health, HostDir, HostPath, Kind, Probe,
     Resources, SharedVolume, Stop, Volume, Workload,
 };
-pub(crate) use workload::{LOG_FILE, LOG_FILES, MOST_OPEN_FILES};
+pub(crate) use workload::{LOG_FILE, LOG_FILES, MAX_OPEN_FILES};
 
 /// Everything that a target needs to write a cluster's files.
 #[derive(Clone, Debug)]
@@ -189,10 +189,10 @@ pub struct Plan {
     /// The storage class from which a platform takes volumes, if the description names one.
     pub storage_class: Option<Name>,
     pub(crate) delegated: Delegated,
-    pub(crate) stand_ins: StandIns,
+    pub(crate) fallback_proxies: FallbackProxies,
     /// The network from which each member gets its own address; `None` if members use the addresses of their hosts.
     /// With own addresses, ports of different members never conflict.
-    pub own_network: Option<Cidr>,
+    pub member_network: Option<Cidr>,
     /// Whether members listen at the addresses of their hosts, so that two of one host cannot have one port.
     pub shares_addresses: bool,
     /// The endpoints with metrics, by job.
@@ -203,11 +203,11 @@ pub struct Plan {
     /// Workloads, sorted by name.
     pub workloads: Vec<Workload>,
     /// The declaration of each group. Each workload matches the declaration of its group.
-    pub declared: BTreeMap<Name, Declared>,
+    pub declared: BTreeMap<Name, DeclaredGroup>,
     /// Programs of the hosts themselves, sorted by the names of their members.
     pub host_services: Vec<HostService>,
     /// Addresses that move between hosts, sorted. They are listed even if the platform moves them.
-    pub floating: Vec<Floating>,
+    pub floating: Vec<FloatingIp>,
     /// Connections between workloads, sorted.
     pub flows: Vec<Flow>,
     /// Connections from outside the cluster, sorted.
@@ -240,16 +240,16 @@ pub struct Plan {
     /// The operating procedures of each component, with the addresses of this plan.
     pub operations: BTreeMap<Name, Vec<Procedure>>,
     /// How to detect drift in each running component.
-    pub comparisons: BTreeMap<Name, Vec<Comparison>>,
-    /// The components whose own metrics have [`Comparison::SERIES`], so that their hosts need not ask them.
-    pub tell_differences: BTreeSet<Name>,
+    pub comparisons: BTreeMap<Name, Vec<DriftCheck>>,
+    /// The components whose own metrics have [`DriftCheck::SERIES`], so that their hosts need not ask them.
+    pub drift_exporters: BTreeSet<Name>,
     /// How secrets of a running cluster are rotated. Whatever reads a secret that is not here is
     /// recreated with the new one.
     pub rotations: BTreeMap<SecretName, Rotation>,
     /// How far each component that can serve TLS does so.
-    pub encrypted: BTreeMap<Name, Encrypted>,
+    pub encrypted: BTreeMap<Name, EncryptionState>,
     /// Components that are not deployed because the platform provides their function.
-    pub left_to_platform: BTreeMap<Name, PlatformService>,
+    pub platform_provided: BTreeMap<Name, PlatformService>,
     /// What each component needs in order to serve.
     pub conditions: Vec<Condition>,
     /// The secrets that operators have to keep outside the cluster.
@@ -257,7 +257,7 @@ pub struct Plan {
     /// The login that clients can use while a password is rotated.
     pub temporary_logins: BTreeMap<SecretName, TemporaryLogin>,
     /// The stores to which no client can connect.
-    pub unreachable_stores: Vec<Unreachable>,
+    pub unreachable_stores: Vec<UnreachableStore>,
     /// By the names of the components.
     pub(crate) automations: BTreeMap<Name, Vec<Automation>>,
     /// What hosts try every 30 seconds, and when `status` asks.
@@ -266,7 +266,7 @@ pub struct Plan {
     pub(crate) served: BTreeMap<DomainName, ServedDetails>,
     /// The guarantees that only their components know.
     pub(crate) facts: Vec<Fact>,
-    pub(crate) ways_in: Vec<WayIn>,
+    pub(crate) client_routes: Vec<ClientRoute>,
     /// The component, the option and the value of each setting on which data depends, defaults included.
     pub(crate) data_settings: Vec<(Name, &'static str, String)>,
     /// The names that [`Details::workload_mut`] got, and that no workload has.
@@ -282,7 +282,10 @@ impl Plan {
 
     /// Whether the cluster obtains the certificate with this name itself.
     pub fn is_issued(&self, certificate: &str) -> bool {
-        let issuers = self.workloads.iter().flat_map(|own| &own.internal.issuer);
+        let issuers = self
+            .workloads
+            .iter()
+            .flat_map(|workload| &workload.internal.issuer);
         let mut issued = issuers.flat_map(|issuer| &issuer.certificates);
         issued.any(|name| name.as_str() == certificate)
     }
@@ -305,13 +308,13 @@ impl Plan {
     /// The ports on which the members of a workload also listen at the public addresses of their hosts.
     pub(crate) fn public_ports(&self, workload: &Workload) -> BTreeSet<&PortName> {
         let files = workload.all_config().flat_map(|dir| &dir.files);
-        let mut symbols = files.flat_map(|file| file.body.holes());
-        let own = self
+        let mut symbols = files.flat_map(|file| file.body.placeholders());
+        let openings = self
             .ingress
             .iter()
             .filter(|opening| opening.group == workload.name);
-        let open = own.filter(|opening| {
-            opening.from == Outside::Anyone || workload.published.contains(&opening.port)
+        let open = openings.filter(|opening| {
+            opening.from == ExternalClients::Anyone || workload.published.contains(&opening.port)
         });
         let mut ports: BTreeSet<&PortName> = open.map(|opening| &opening.port).collect();
         if !ports.is_empty()
@@ -359,12 +362,12 @@ impl Plan {
     }
 
     /// The members of a component's workloads on each host that has any, in the order of the plan.
-    pub fn placed(&self, component: &Name) -> Vec<(&HostName, Vec<&Member>)> {
-        let own = self.workloads.iter();
-        let own = own.filter(|workload| &workload.component == component);
+    pub fn members_by_host(&self, component: &Name) -> Vec<(&HostName, Vec<&Member>)> {
+        let workloads = self.workloads.iter();
+        let workloads = workloads.filter(|workload| &workload.component == component);
         let mut placed: Vec<(&HostName, Vec<&Member>)> = Vec::new();
         let mut positions = BTreeMap::new();
-        for member in own.flat_map(|workload| &workload.members) {
+        for member in workloads.flat_map(|workload| &workload.members) {
             let position = *positions.entry(&member.host).or_insert(placed.len());
             match placed.get_mut(position) {
                 Some((_, members)) => members.push(member),
@@ -377,7 +380,7 @@ impl Plan {
 
 /// A group as its component declared it. The checks of the description use this.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Declared {
+pub struct DeclaredGroup {
     /// The component.
     pub component: Name,
     /// Members with the host and the memory limit of each, by name.
@@ -399,7 +402,7 @@ pub struct Secret {
     /// and cannot be generated. `None` if any random value will do.
     pub given: Option<Words>,
     /// The form that its value must have; `None` if any will do.
-    pub form: Option<KeyForm>,
+    pub form: Option<KeyFormat>,
     /// True if data stores the value at the first start, and keeps it when the secret changes.
     pub in_data: bool,
     /// The component that declares it, or the cluster.

@@ -99,7 +99,7 @@ pub struct Instruction {
     /// The instruction, as a sentence. It ends with a colon if a command follows.
     pub says: Words,
     /// The actions and their members, in order. The reader replaces words in capitals, such as `MEMBER_ID`.
-    pub acts: Vec<(Name, Act)>,
+    pub actions: Vec<(Name, MemberAction)>,
     /// The expected output as the program prints it, with `…` for omitted text.
     pub expect: Option<String>,
     /// What a program in the foreground prints before somebody interrupts it; `None` if it exits by
@@ -111,7 +111,7 @@ pub struct Instruction {
 
 /// Something that is done to one member.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Act {
+pub enum MemberAction {
     /// Runs a command inside it, word by word, without a shell. Never pass secrets as words: commands read them from
     /// the member's environment.
     Run(Vec<String>),
@@ -186,10 +186,10 @@ impl Procedure {
 
 impl Instruction {
     /// An instruction without a command.
-    pub fn say(says: impl Into<Words>) -> Self {
+    pub fn text_only(description: impl Into<Words>) -> Self {
         Self {
-            says: says.into(),
-            acts: Vec::new(),
+            says: description.into(),
+            actions: Vec::new(),
             expect: None,
             until: None,
             gate: None,
@@ -202,45 +202,45 @@ impl Instruction {
         member: &Name,
         command: impl IntoIterator<Item = T>,
     ) -> Self {
-        Self::say(says).and_run(member, command)
+        Self::text_only(says).and_run(member, command)
     }
 
     /// Something else that is done to one member.
-    pub fn act(says: impl Into<Words>, member: &Name, act: Act) -> Self {
-        Self::say(says).and(member, act)
+    pub fn act(says: impl Into<Words>, member: &Name, act: MemberAction) -> Self {
+        Self::text_only(says).and(member, act)
     }
 
     /// Shows the log of a member that has exited.
-    pub(crate) fn read_why(member: &Name) -> Self {
-        let says = Words::new("Read the log to find the cause:", "查看日志以确定原因：");
-        Self::act(says, member, Act::Logs)
+    pub(crate) fn show_exit_log(member: &Name) -> Self {
+        let description = Words::new("Read the log to find the cause:", "查看日志以确定原因：");
+        Self::act(description, member, MemberAction::Logs)
     }
 
     /// A start of a member that may run already.
     pub fn start(member: &Name) -> Self {
-        let says = Words::new("Start it if it is not running:", "如果没有运行，则启动它：");
-        Self::act(says, member, Act::Start)
+        let description = Words::new("Start it if it is not running:", "如果没有运行，则启动它：");
+        Self::act(description, member, MemberAction::Start)
     }
 
     pub(crate) fn stop_for_work(member: &Name) -> Self {
-        let says = Words::new(
+        let description = Words::new(
             "Stop it and wait until it has stopped:",
             "停止它，并等待其结束：",
         );
-        Self::act(says, member, Act::Stop)
+        Self::act(description, member, MemberAction::Stop)
     }
 
     pub(crate) fn start_after_work(member: &Name) -> Self {
-        let says = Words::new(
+        let description = Words::new(
             "Start it again after the maintenance:",
             "维护完成后启动它：",
         );
-        Self::act(says, member, Act::Start)
+        Self::act(description, member, MemberAction::Start)
     }
 
     /// Opens a tunnel from the operator's own machine to a member's web interface.
     pub(crate) fn visit(member: &Name, port: impl Into<PortName>, number: u16) -> Self {
-        let says = Words::new(
+        let description = Words::new(
             format!(
                 "While this command runs, the web interface is at <http://127.0.0.1:{number}> on \
                  your own machine. Stop it with Ctrl-C:"
@@ -249,7 +249,7 @@ impl Instruction {
                 "以下命令运行期间，可在本机通过 <http://127.0.0.1:{number}> 打开其页面，按 Ctrl-C 结束："
             ),
         );
-        Self::act(says, member, Act::Visit(port.into()))
+        Self::act(description, member, MemberAction::Visit(port.into()))
     }
 
     /// The step with one more command in a member.
@@ -259,14 +259,14 @@ impl Instruction {
         member: &Name,
         command: impl IntoIterator<Item = T>,
     ) -> Self {
-        let words = command.into_iter().map(Into::into);
-        self.and(member, Act::Run(words.collect()))
+        let args = command.into_iter().map(Into::into);
+        self.and(member, MemberAction::Run(args.collect()))
     }
 
     /// The step with something more that is done to a member.
     #[must_use]
-    pub fn and(mut self, member: &Name, act: Act) -> Self {
-        self.acts.push((member.clone(), act));
+    pub fn and(mut self, member: &Name, act: MemberAction) -> Self {
+        self.actions.push((member.clone(), act));
         self
     }
 

@@ -45,41 +45,46 @@ pub(crate) fn after_volume_owners(steps: &mut [StartStep], workloads: &[Workload
 }
 
 /// Dependencies first. Ties go by name; monitoring goes last.
-pub(crate) fn order(turns: impl IntoIterator<Item = StartStep>) -> Vec<StartStep> {
-    let mut waiting: BTreeMap<Name, (usize, StartStep)> = turns
+pub(crate) fn order(start_steps: impl IntoIterator<Item = StartStep>) -> Vec<StartStep> {
+    let mut waiting: BTreeMap<Name, (usize, StartStep)> = start_steps
         .into_iter()
-        .map(|turn| (turn.component.clone(), (turn.after.len(), turn)))
+        .map(|start_step| {
+            (
+                start_step.component.clone(),
+                (start_step.after.len(), start_step),
+            )
+        })
         .collect();
     let mut needed_by: BTreeMap<Name, Vec<Name>> = BTreeMap::new();
     let mut ready = BTreeSet::new();
-    for (name, (missing, turn)) in &waiting {
-        for need in &turn.after {
+    for (name, (missing, start_step)) in &waiting {
+        for need in &start_step.after {
             needed_by
                 .entry(need.clone())
                 .or_default()
                 .push(name.clone());
         }
         if *missing == 0 {
-            ready.insert((turn.watches, name.clone()));
+            ready.insert((start_step.watches, name.clone()));
         }
     }
     let mut order = Vec::new();
     while let Some((_, next)) = ready.pop_first() {
-        let Some((_, turn)) = waiting.remove(&next) else {
+        let Some((_, start_step)) = waiting.remove(&next) else {
             continue;
         };
-        order.push(turn);
+        order.push(start_step);
         for dependent in needed_by.get(&next).into_iter().flatten() {
-            if let Some((missing, turn)) = waiting.get_mut(dependent) {
+            if let Some((missing, start_step)) = waiting.get_mut(dependent) {
                 *missing -= 1;
                 if *missing == 0 {
-                    ready.insert((turn.watches, dependent.clone()));
+                    ready.insert((start_step.watches, dependent.clone()));
                 }
             }
         }
     }
     // Components in a dependency cycle have no order. They come last, so that none is lost.
-    order.extend(waiting.into_values().map(|(_, turn)| turn));
+    order.extend(waiting.into_values().map(|(_, start_step)| start_step));
     order
 }
 
@@ -90,24 +95,27 @@ mod tests {
     #[test]
     fn the_start_order_follows_needs_and_has_every_component() {
         let name = |text: &str| -> Name { text.parse().unwrap() };
-        let turn = |component: &str, after: &[&str]| StartStep {
+        let start_step = |component: &str, after: &[&str]| StartStep {
             component: name(component),
             after: after.iter().map(|need| name(need)).collect(),
             watches: component == "metrics",
         };
-        let turns = [
-            turn("app", &["balancer", "redis"]),
-            turn("balancer", &["pg"]),
-            turn("board", &["metrics"]),
-            turn("chicken", &["egg"]),
-            turn("egg", &["chicken"]),
-            turn("etcd", &[]),
-            turn("metrics", &[]),
-            turn("pg", &["etcd"]),
-            turn("redis", &[]),
+        let start_steps = [
+            start_step("app", &["balancer", "redis"]),
+            start_step("balancer", &["pg"]),
+            start_step("board", &["metrics"]),
+            start_step("chicken", &["egg"]),
+            start_step("egg", &["chicken"]),
+            start_step("etcd", &[]),
+            start_step("metrics", &[]),
+            start_step("pg", &["etcd"]),
+            start_step("redis", &[]),
         ];
-        let order = order(turns);
-        let order: Vec<&str> = order.iter().map(|turn| turn.component.as_str()).collect();
+        let order = order(start_steps);
+        let order: Vec<&str> = order
+            .iter()
+            .map(|start_step| start_step.component.as_str())
+            .collect();
         assert_eq!(
             order,
             [

@@ -54,7 +54,7 @@ pub trait Platform: fmt::Debug + Sync {
     fn has(&self, ability: TargetFeature) -> bool {
         match ability {
             TargetFeature::Placement => !self.moves_members(),
-            TargetFeature::Networks => !self.has_own_network(),
+            TargetFeature::Networks => !self.has_member_network(),
             TargetFeature::Hosts
             | TargetFeature::Callers
             | TargetFeature::Operators
@@ -76,12 +76,12 @@ pub trait Platform: fmt::Debug + Sync {
 
     /// Whether each member gets an address of its own, and does not use its host's. All members of a group then listen on the
     /// ports of the first one, so that one object can describe the whole group.
-    fn has_own_network(&self) -> bool {
+    fn has_member_network(&self) -> bool {
         false
     }
 
     /// The network of these addresses at a site.
-    fn own_network(&self, _inventory: &Inventory) -> Option<Cidr> {
+    fn member_network(&self, _inventory: &Inventory) -> Option<Cidr> {
         None
     }
 

@@ -10,7 +10,7 @@ use crate::report::Origin;
 
 /// A directory of files that the operator provides; each member sees it read-only.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Provided {
+pub struct ProvidedFiles {
     /// The name that identifies the files. Their folder has the same name everywhere.
     pub name: Name,
     /// Where it is mounted.
@@ -23,7 +23,7 @@ pub struct Provided {
     pub origin: Origin,
 }
 
-/// The content of a directory of [`Provided`] files.
+/// The content of a directory of [`ProvidedFiles`] files.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Content {
     /// A certificate with its chain, [`Content::CHAIN`], and its key, [`Content::KEY`], both in PEM.

@@ -4,11 +4,11 @@ use super::Text;
 
 /// Commands that run in a member.
 #[derive(Clone, Debug)]
-pub struct PastServer {
+pub struct RecoveryServer {
     /// Succeeds if this member has it.
-    pub is_here: Vec<Text>,
+    pub presence_check: Vec<Text>,
     /// Succeeds if this member is a better place for it than the primary.
-    pub fits_here: Vec<Text>,
+    pub placement_check: Vec<Text>,
     /// Runs the command that follows as its client.
     pub enter: Vec<Text>,
 }

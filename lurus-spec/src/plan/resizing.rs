@@ -20,12 +20,12 @@ pub struct MemberSteps {
     pub steps: Words,
     /// How many members may take them in one change, and what more would do and what to do instead; `None` if any number
     /// may.
-    pub most: Option<(MostMembers, Words)>,
+    pub most: Option<(ResizeLimit, Words)>,
 }
 
 /// How many members may come or go in one change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum MostMembers {
+pub enum ResizeLimit {
     /// So many.
     Count(usize),
     /// So many for each one that the earlier description counted in this option, by which members prepare to leave.

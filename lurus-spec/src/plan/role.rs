@@ -11,7 +11,7 @@ pub struct Role {
     /// The port on which clients reach the member that holds the role.
     pub port: PortName,
     /// How the platform finds the member that holds the role.
-    pub held: RoleHolder,
+    pub holder: RoleHolder,
 }
 
 /// How a platform finds the member that holds a role.

@@ -18,7 +18,7 @@ pub struct Rotation {
     /// What clients notice and for how long, in whole sentences: `Both passwords work until every client has the new one.`
     pub explains: Words,
     /// The steps, in order. Empty if the secret cannot change while there is data; `explains` then says what to do.
-    pub turns: Vec<RotationStep>,
+    pub steps: Vec<RotationStep>,
 }
 
 /// One step of a [`Rotation`].
@@ -27,7 +27,7 @@ pub enum RotationStep {
     /// Runs a command in each of these members, one at a time. It reads the new value from the
     /// first line of its input, and the old one from the second. It exits with 0 if the member has
     /// done it, or had done it before.
-    Tell {
+    Exec {
         /// What it does: `Let every member accept both passwords`.
         says: Words,
         /// The members. One that does not run is an error: nobody knows which value it has.

@@ -39,8 +39,8 @@ use serde::Serialize;
 use crate::literal::Name;
 use crate::localization::Words;
 use crate::plan::automation::{AutomatedStep, Automation};
-use crate::plan::runbook_line::{act, lines_of_words, named};
-use crate::plan::{Act, Gate, Instruction, Procedure, ProcedureKind};
+use crate::plan::runbook_line::{act, named, tokenize};
+use crate::plan::{Gate, Instruction, MemberAction, Procedure, ProcedureKind};
 use crate::template::render;
 
 #[cfg(test)]
@@ -95,7 +95,10 @@ impl Procedure {
 #[track_caller]
 pub(super) fn automations(english: &str, data: &impl Serialize) -> Vec<Automation> {
     match sections(&render("runbook.md.hbs", english, data)) {
-        Ok(all) => all.into_iter().flat_map(|own| own.automations).collect(),
+        Ok(all) => all
+            .into_iter()
+            .flat_map(|procedure| procedure.automations)
+            .collect(),
         Err(error) => panic!("a runbook: {error}"),
     }
 }
@@ -105,12 +108,12 @@ fn read(english: &str, chinese: &str) -> Result<Vec<Procedure>, String> {
     let (english, chinese) = (sections(english)?, sections(chinese)?);
     let heads = |sections: &[Section]| -> Vec<String> {
         let sections = sections.iter();
-        let heads = sections.map(|own| format!("{} with {} steps", own.head, own.steps.len()));
+        let heads = sections.map(|item| format!("{} with {} steps", item.head, item.steps.len()));
         heads.collect()
     };
-    let (own, translated) = (heads(&english), heads(&chinese));
-    if own != translated {
-        return Err(format!("the languages differ: {own:?} and {translated:?}"));
+    let (item, translated) = (heads(&english), heads(&chinese));
+    if item != translated {
+        return Err(format!("the languages differ: {item:?} and {translated:?}"));
     }
     let both = english.into_iter().zip(chinese);
     both.map(|(english, chinese)| english.procedure(chinese))
@@ -131,8 +134,8 @@ struct Section {
 /// A step in one language, with its blocks as they are written.
 #[derive(Default)]
 struct Step {
-    says: String,
-    acts: Vec<(Name, Act)>,
+    text: String,
+    actions: Vec<(Name, MemberAction)>,
     output: Option<String>,
     until: Option<String>,
     gate: Option<Gate>,
@@ -171,7 +174,7 @@ fn sections(text: &str) -> Result<Vec<Section>, String> {
         if !goes_on && !section.explains.is_empty() {
             section.steps.push(Step::default());
         }
-        let steps = section.steps.last_mut().map(|step| &mut step.says);
+        let steps = section.steps.last_mut().map(|step| &mut step.text);
         let paragraph = steps.unwrap_or(&mut section.explains);
         // Chinese has no spaces between sentences.
         if goes_on && !paragraph.ends_with(|last| last >= '\u{3000}') {
@@ -214,9 +217,9 @@ impl Section {
         // A partial may also be used by a procedure without a command.
         let command = self.automations.last_mut();
         let shown = command.as_deref().map(Automation::placeholders);
-        let acts = step.acts(&shown.unwrap_or_default())?.into_iter();
+        let acts = step.actions(&shown.unwrap_or_default())?.into_iter();
         if only_automated.is_none() {
-            manual?.acts = acts.map(|(_, member, act)| (member, act)).collect();
+            manual?.actions = acts.map(|(_, member, act)| (member, act)).collect();
         }
         if let Some(command) = command {
             command.steps.push(step);
@@ -234,7 +237,7 @@ impl Section {
         let procedure = Procedure::new(kind, title, explains).id(id);
         let mut steps = self.steps.into_iter().zip(chinese.steps);
         steps.try_fold(procedure, |procedure, (english, chinese)| {
-            Ok(procedure.step(english.instruction(chinese.says)?))
+            Ok(procedure.step(english.instruction(chinese.text)?))
         })
     }
 }
@@ -244,8 +247,8 @@ impl Step {
     fn block(&mut self, head: &str, text: String) -> Result<(), String> {
         match head.split_once(": ").unwrap_or((head, "")) {
             ("", "") => {
-                let acts = lines_of_words(&text).into_iter().map(act);
-                self.acts = acts.collect::<Result<_, _>>()?;
+                let acts = tokenize(&text).into_iter().map(act);
+                self.actions = acts.collect::<Result<_, _>>()?;
             }
             ("output", "") => self.output = Some(text),
             ("until", "") => self.until = Some(text),
@@ -264,12 +267,12 @@ impl Step {
     }
 
     fn instruction(self, chinese: String) -> Result<Instruction, String> {
-        let shared = self.says.strip_prefix('[');
+        let shared = self.text.strip_prefix('[');
         if let Some(shared) = shared.and_then(|text| text.strip_suffix(']')) {
             return shared_step(shared);
         }
-        let mut step = Instruction::say(Words::new(self.says, chinese));
-        step.acts = self.acts;
+        let mut step = Instruction::text_only(Words::new(self.text, chinese));
+        step.actions = self.actions;
         step.expect = self.output;
         step.until = self.until;
         step.gate = self.gate;
@@ -279,26 +282,26 @@ impl Step {
 
 /// A step that all runbooks share.
 fn shared_step(text: &str) -> Result<Instruction, String> {
-    let wrong = || format!("there is no step [{text}]");
+    let error = || format!("there is no step [{text}]");
     let words: Vec<&str> = text.split(' ').collect();
-    let member = words.get(1).ok_or_else(wrong)?;
+    let member = words.get(1).ok_or_else(error)?;
     let member = named(member)?;
     match words[..] {
         ["start", _] => Ok(Instruction::start(&member)),
-        ["read-log", _] => Ok(Instruction::read_why(&member)),
+        ["read-log", _] => Ok(Instruction::show_exit_log(&member)),
         ["stop-for-work", _] => Ok(Instruction::stop_for_work(&member)),
         ["start-after-work", _] => Ok(Instruction::start_after_work(&member)),
         ["visit", _, port, number] => {
-            let number = number.parse().map_err(|_| wrong())?;
+            let number = number.parse().map_err(|_| error())?;
             Ok(Instruction::visit(&member, port.to_owned(), number))
         }
-        _ => Err(wrong()),
+        _ => Err(error()),
     }
 }
 
 /// Words for a block of a runbook, quoted: whatever is in them stays as it is.
-pub(crate) fn runbook_words<T: AsRef<str>>(words: impl IntoIterator<Item = T>) -> String {
-    let words = words.into_iter();
-    let words = words.map(|word| format!("'{}'", word.as_ref().replace('\'', r#"'"'"'"#)));
-    words.collect::<Vec<_>>().join(" ")
+pub(crate) fn quote_for_runbook<T: AsRef<str>>(args: impl IntoIterator<Item = T>) -> String {
+    let args = args.into_iter();
+    let args = args.map(|word| format!("'{}'", word.as_ref().replace('\'', r#"'"'"'"#)));
+    args.collect::<Vec<_>>().join(" ")
 }

@@ -3,7 +3,7 @@
 use std::mem::take;
 
 use crate::literal::Name;
-use crate::plan::{Act, Text};
+use crate::plan::{MemberAction, Text};
 
 pub(super) fn named(member: &str) -> Result<Name, String> {
     let name = member.parse();
@@ -11,37 +11,37 @@ pub(super) fn named(member: &str) -> Result<Name, String> {
 }
 
 /// What a line of a block says.
-pub(crate) fn act(line: Vec<String>) -> Result<(Name, Act), String> {
-    let shown = line.join(" ");
-    let mut words = line.into_iter();
-    let (Some(verb), Some(member)) = (words.next(), words.next()) else {
-        return Err(format!("`{shown}` names no member"));
+pub(crate) fn act(line: Vec<String>) -> Result<(Name, MemberAction), String> {
+    let display = line.join(" ");
+    let mut args = line.into_iter();
+    let (Some(verb), Some(member)) = (args.next(), args.next()) else {
+        return Err(format!("`{display}` names no member"));
     };
     let member = named(&member)?;
-    let rest: Vec<String> = words.collect();
+    let rest: Vec<String> = args.collect();
     let act = match (verb.as_str(), rest.as_slice()) {
-        ("run", [_, ..]) => Act::Run(rest),
-        ("on-host", [_, ..]) => Act::OnHost(rest),
-        ("instead", [_, ..]) => Act::Instead(rest.into_iter().map(Text::from).collect()),
-        ("visit", [port]) => Act::Visit(port.clone().into()),
-        ("logs", []) => Act::Logs,
-        ("stop", []) => Act::Stop,
-        ("start", []) => Act::Start,
-        ("restart", []) => Act::Restart,
-        ("repeat", []) => Act::Repeat,
-        ("last-run", []) => Act::LastRun,
-        ("pause", []) => Act::Pause,
-        ("resume", []) => Act::Resume,
-        ("give-up", []) => Act::GiveUp,
-        ("erase", []) => Act::Erase,
-        ("forget", []) => Act::Forget,
-        _ => return Err(format!("`{shown}` is no act")),
+        ("run", [_, ..]) => MemberAction::Run(rest),
+        ("on-host", [_, ..]) => MemberAction::OnHost(rest),
+        ("instead", [_, ..]) => MemberAction::Instead(rest.into_iter().map(Text::from).collect()),
+        ("visit", [port]) => MemberAction::Visit(port.clone().into()),
+        ("logs", []) => MemberAction::Logs,
+        ("stop", []) => MemberAction::Stop,
+        ("start", []) => MemberAction::Start,
+        ("restart", []) => MemberAction::Restart,
+        ("repeat", []) => MemberAction::Repeat,
+        ("last-run", []) => MemberAction::LastRun,
+        ("pause", []) => MemberAction::Pause,
+        ("resume", []) => MemberAction::Resume,
+        ("give-up", []) => MemberAction::GiveUp,
+        ("erase", []) => MemberAction::Erase,
+        ("forget", []) => MemberAction::Forget,
+        _ => return Err(format!("`{display}` is no act")),
     };
     Ok((member, act))
 }
 
 /// The words of each line. Quotes keep spaces, line breaks and the other kind of quotes.
-pub(crate) fn lines_of_words(text: &str) -> Vec<Vec<String>> {
+pub(crate) fn tokenize(text: &str) -> Vec<Vec<String>> {
     let mut lines = Vec::new();
     let (mut line, mut word, mut quote) = (Vec::new(), None, None);
     for character in text.chars().chain(['\n']) {

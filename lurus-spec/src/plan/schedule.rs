@@ -45,35 +45,35 @@ use crate::report::nearest;
 pub struct Schedule {
     text: String,
     /// Minutes of an hour.
-    pub minutes: Choice,
+    pub minutes: CronField,
     /// Hours of a day.
-    pub hours: Choice,
+    pub hours: CronField,
     /// Days of a month.
-    pub days: Choice,
+    pub days: CronField,
     /// Months, from 1.
-    pub months: Choice,
+    pub months: CronField,
     /// Days of the week: 0 is Sunday.
-    pub weekdays: Choice,
+    pub weekdays: CronField,
     zone: &'static str,
     shortest: Duration,
-    longest: Duration,
+    timeout: Duration,
     gap: Option<Duration>,
 }
 
 /// The runs of a task that has a schedule.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Runs {
+pub struct TaskRuns {
     /// When a run starts.
     pub schedule: Schedule,
     /// The time limit of a run; after that it is stopped.
-    pub longest: Duration,
+    pub timeout: Duration,
     /// How long after the last successful run an operator must investigate.
-    pub late: Duration,
+    pub overdue_after: Duration,
 }
 
 /// The values allowed for one part of a time.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Choice {
+pub enum CronField {
     /// Every one.
     Any,
     /// One of these.
@@ -83,11 +83,11 @@ pub enum Choice {
 /// The folder on a host where each task writes the result of its last run as metrics: `<task>.prom`, with
 /// [`EXIT_STATUS`]. The file's time is that of the last success, or of the host's setup if the task has never
 /// succeeded.
-pub(crate) fn told_by_tasks(cluster: Identity<'_>) -> AbsPath {
+pub(crate) fn task_metrics_dir(cluster: Identity<'_>) -> AbsPath {
     checked(&format!("/var/lib/{}", cluster.project()))
 }
 
-/// The series in [`told_by_tasks`]: the exit status of the last run of the task in its label
+/// The series in [`task_metrics_dir`]: the exit status of the last run of the task in its label
 /// `task`, 0 for success.
 pub(crate) const EXIT_STATUS: &str = "task_exit_status";
 
@@ -105,12 +105,12 @@ const FORMS: &str = "write a time such as `03:00`, `sunday 03:00`, `every 15m` o
                      of `cron`, followed by a time zone unless it is UTC";
 
 /// The name of a part of a time, its range, and names for its values.
-type Part = (&'static str, RangeInclusive<u8>, &'static [&'static str]);
+type CronFieldSpec = (&'static str, RangeInclusive<u8>, &'static [&'static str]);
 
-const MINUTE: Part = ("minute", 0..=59, &[]);
-const HOUR: Part = ("hour", 0..=23, &[]);
-const DAY: Part = ("day of a month", 1..=31, &[]);
-const MONTH: Part = (
+const MINUTE: CronFieldSpec = ("minute", 0..=59, &[]);
+const HOUR: CronFieldSpec = ("hour", 0..=23, &[]);
+const DAY: CronFieldSpec = ("day of a month", 1..=31, &[]);
+const MONTH: CronFieldSpec = (
     "month",
     1..=12,
     &[
@@ -129,7 +129,7 @@ const MONTH: Part = (
     ],
 );
 /// Seven is Sunday too.
-const WEEKDAY: Part = (
+const WEEKDAY: CronFieldSpec = (
     "day of the week",
     0..=7,
     &[
@@ -170,7 +170,7 @@ impl Schedule {
 
     /// The longest time between two starts.
     pub fn longest_pause(&self) -> Duration {
-        self.longest
+        self.timeout
     }
 
     /// The time between the starts before and after one that does not take place: the clocks of the time zone go forward, and
@@ -180,16 +180,16 @@ impl Schedule {
     }
 }
 
-impl Runs {
-    /// Runs that take at most `longest`, and by default until the next one is due.
+impl TaskRuns {
+    /// Runs that take at most `timeout`, and by default until the next one is due.
     pub fn new(schedule: Schedule, longest: Option<Duration>) -> Self {
         let pause = schedule.longest_pause();
         // Without a limit from the author, runs are expected to be short.
         let run = longest.unwrap_or_else(|| pause.min(Duration::minutes(120)));
         let hour_of_summer_time = 3600;
         Self {
-            longest: longest.unwrap_or_else(|| schedule.shortest_pause()),
-            late: Duration::secs(pause.as_secs() + run.as_secs() + hour_of_summer_time),
+            timeout: longest.unwrap_or_else(|| schedule.shortest_pause()),
+            overdue_after: Duration::secs(pause.as_secs() + run.as_secs() + hour_of_summer_time),
             schedule,
         }
     }
@@ -212,7 +212,7 @@ impl fmt::Display for Schedule {
 }
 
 /// As `cron` writes it: `*`, or numbers joined by commas.
-impl fmt::Display for Choice {
+impl fmt::Display for CronField {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Any => f.write_str("*"),
@@ -224,7 +224,7 @@ impl fmt::Display for Choice {
     }
 }
 
-impl Choice {
+impl CronField {
     fn one(number: u8) -> Self {
         Self::Of(BTreeSet::from([number]))
     }
@@ -242,13 +242,13 @@ impl Choice {
 }
 
 fn read(text: &str) -> Result<Schedule, String> {
-    let mut words: Vec<&str> = text.split_whitespace().collect();
-    let zone = match words.last() {
-        Some(word) if names_zone(word) => zone(words.pop().unwrap_or_default())?,
+    let mut fields: Vec<&str> = text.split_whitespace().collect();
+    let zone = match fields.last() {
+        Some(word) if names_zone(word) => zone(fields.pop().unwrap_or_default())?,
         Some(_) | None => UTC,
     };
-    let any = || Choice::Any;
-    let (minutes, hours, days, months, weekdays) = match words[..] {
+    let any = || CronField::Any;
+    let (minutes, hours, days, months, weekdays) = match fields[..] {
         [time] => {
             let (hour, minute) = time_of_day(time)?;
             (minute, hour, any(), any(), any())
@@ -274,7 +274,7 @@ fn read(text: &str) -> Result<Schedule, String> {
         ),
         _ => return Err(FORMS.to_owned()),
     };
-    if days != Choice::Any && weekdays != Choice::Any {
+    if days != CronField::Any && weekdays != CronField::Any {
         return Err(
             "`cron` runs on days that match either field, not both; set the day of the month or the day of the week to `*`"
                 .to_owned(),
@@ -289,10 +289,10 @@ fn read(text: &str) -> Result<Schedule, String> {
         weekdays,
         zone,
         shortest: Duration::secs(0),
-        longest: Duration::secs(0),
+        timeout: Duration::secs(0),
         gap: None,
     };
-    (schedule.shortest, schedule.longest) =
+    (schedule.shortest, schedule.timeout) =
         pauses(&schedule).ok_or("no month has that day, so it would never run")?;
     schedule.gap = gap(&schedule);
     Ok(schedule)
@@ -348,11 +348,11 @@ fn no_zone(word: &str) -> String {
 }
 
 /// `03:00` as its hour and its minute.
-fn time_of_day(text: &str) -> Result<(Choice, Choice), String> {
-    let number = |digits: &str, most: u8| {
+fn time_of_day(text: &str) -> Result<(CronField, CronField), String> {
+    let number = |digits: &str, max: u8| {
         let is_plain = digits.len() == 2 && digits.bytes().all(|byte| byte.is_ascii_digit());
-        let number = digits.parse().ok().filter(|number| *number <= most);
-        number.filter(|_| is_plain).map(Choice::one)
+        let number = digits.parse().ok().filter(|number| *number <= max);
+        number.filter(|_| is_plain).map(CronField::one)
     };
     text.split_once(':')
         .and_then(|(hour, minute)| Some((number(hour, 23)?, number(minute, 59)?)))
@@ -372,27 +372,27 @@ fn time_of_day(text: &str) -> Result<(Choice, Choice), String> {
 }
 
 /// The hours and minutes at this interval, starting at midnight.
-fn every(span: &str) -> Result<(Choice, Choice), String> {
+fn every(span: &str) -> Result<(CronField, CronField), String> {
     let span: Duration = span
         .parse()
         .map_err(|error: LiteralError| error.to_string())?;
     let minutes = span.as_millis() / 60_000;
-    let steps = |most: u8, step: u64| {
-        let numbers = (0..=most).filter(|number| u64::from(*number).is_multiple_of(step));
-        Choice::Of(numbers.collect())
+    let steps = |max: u8, step: u64| {
+        let numbers = (0..=max).filter(|number| u64::from(*number).is_multiple_of(step));
+        CronField::Of(numbers.collect())
     };
-    let divides = |step: u64, whole: u64| step > 0 && whole.is_multiple_of(step);
+    let divides = |step: u64, total: u64| step > 0 && total.is_multiple_of(step);
     if !span.as_millis().is_multiple_of(60_000) || !divides(minutes, MINUTES_OF_DAY) {
         Err(())
     } else if divides(minutes, 60) {
         let minutes = if minutes == 1 {
-            Choice::Any
+            CronField::Any
         } else {
             steps(59, minutes)
         };
-        Ok((Choice::Any, minutes))
+        Ok((CronField::Any, minutes))
     } else if minutes.is_multiple_of(60) {
-        Ok((steps(23, minutes / 60), Choice::one(0)))
+        Ok((steps(23, minutes / 60), CronField::one(0)))
     } else {
         Err(())
     }
@@ -407,10 +407,10 @@ fn every(span: &str) -> Result<(Choice, Choice), String> {
 /// One field of `cron`: `*`, `5`, `1-5`, `*/15`, `10-40/10`, several of them with commas between, and names of days and months.
 ///
 /// Not `croner`: its errors do not say what to write, and it accepts `L`, `W` and `#`, which neither scheduler does.
-fn choice(text: &str, part: &Part) -> Result<Choice, String> {
+fn choice(text: &str, part: &CronFieldSpec) -> Result<CronField, String> {
     let (what, all, _) = part;
     if text == "*" {
-        return Ok(Choice::Any);
+        return Ok(CronField::Any);
     }
     let mut numbers = BTreeSet::new();
     for item in text.split(',') {
@@ -441,10 +441,10 @@ fn choice(text: &str, part: &Part) -> Result<Choice, String> {
     if *what == WEEKDAY.0 && numbers.remove(&7) {
         numbers.insert(0);
     }
-    Ok(Choice::Of(numbers))
+    Ok(CronField::Of(numbers))
 }
 
-fn number(text: &str, (what, all, names): &Part) -> Result<u8, String> {
+fn number(text: &str, (what, all, names): &CronFieldSpec) -> Result<u8, String> {
     let small = text.to_ascii_lowercase();
     let named = (0_u8..)
         .zip(*names)
@@ -492,7 +492,7 @@ fn pauses(schedule: &Schedule) -> Option<(Duration, Duration)> {
         .map(|[one, next]| one.duration_until(*next));
     let on = [&schedule.days, &schedule.months, &schedule.weekdays];
     // Nine years have two leap years, and every kind of year. Where every day is the same, two days tell as much.
-    let is_daily = on.iter().all(|on| matches!(on, Choice::Any));
+    let is_daily = on.iter().all(|on| matches!(on, CronField::Any));
     let days = successors(Some(date(2024, 1, 1)), |day| day.tomorrow().ok());
     let days = days.take(if is_daily { 2 } else { 9 * 365 });
     let days = Vec::from_iter(days.filter(|day| schedule.starts_on(day)));
@@ -540,7 +540,7 @@ fn gap(schedule: &Schedule) -> Option<Duration> {
             before.duration_until(after) - from.duration_until(to),
         ))
     });
-    pauses.max().filter(|pause| *pause > schedule.longest)
+    pauses.max().filter(|pause| *pause > schedule.timeout)
 }
 
 fn duration(span: SignedDuration) -> Duration {
@@ -581,7 +581,7 @@ mod tests {
         ];
         for (text, cron, zone, shortest, longest) in cases {
             let read: Schedule = text.parse().unwrap_or_else(|error| panic!("{error}"));
-            let said = (
+            let declared = (
                 read.cron(),
                 read.zone(),
                 read.shortest_pause(),
@@ -593,7 +593,7 @@ mod tests {
                 shortest.parse().unwrap(),
                 longest.parse().unwrap(),
             );
-            assert_eq!(said, meant, "{text}");
+            assert_eq!(declared, meant, "{text}");
             assert_eq!(read.to_string(), text);
         }
     }

@@ -17,18 +17,18 @@ pub struct Scrape {
     /// Parameters of the request.
     pub parameters: Vec<(&'static str, String)>,
     /// The member that the series describe.
-    pub about: About,
+    pub about: ScrapeSubject,
 }
 
 /// The member that series describe. Its name is their label `instance`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum About {
+pub enum ScrapeSubject {
     /// The member that answers.
     Itself,
     /// The member of this workload with the same number.
-    Beside(Name),
+    Colocated(Name),
     /// Each member of another workload in turn. The parameter `target` tells the answering member which one to query.
-    Asked {
+    Probed {
         /// The workload.
         group: Name,
         /// The port to query.

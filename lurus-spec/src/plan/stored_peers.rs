@@ -10,7 +10,7 @@ use crate::localization::Words;
 /// new ones. In the runbook the reader replaces them; a comparison of two descriptions fills them
 /// in.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Remembered {
+pub struct StoredPeers {
     /// The port that peers use for a member.
     pub port: PortName,
     /// The option that sets this port, and its default.

@@ -8,7 +8,7 @@ pub struct TemporaryLogin {
     pub user: String,
     /// The second one.
     pub temporary: String,
-    /// Creates it with the new password. These commands run like that of a [`Tell`](super::RotationStep::Tell).
+    /// Creates it with the new password. These commands run like that of a [`Exec`](super::RotationStep::Exec).
     pub create: Vec<String>,
     /// Waits until a member has it; empty if `create` does that.
     pub check: Vec<String>,

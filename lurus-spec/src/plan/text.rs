@@ -58,14 +58,14 @@ pub enum Symbol {
 
 /// How the value of a secret is encoded where a text refers to it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Spelling {
+pub enum SecretEncoding {
     /// As it is.
     Plain,
     /// Percent-encoded.
     InUrl,
 }
 
-impl Spelling {
+impl SecretEncoding {
     /// The variable that carries a secret's value in this spelling: `PG_APP_PASSWORD`, `PG_APP_PASSWORD_IN_URL`.
     pub fn variable(self, secret: &SecretName) -> EnvName {
         let plain = secret.env_name();
@@ -80,22 +80,24 @@ impl Spelling {
 
 /// The subject of a [`Symbol`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Whose<'s> {
+pub enum SymbolSubject<'s> {
     /// The member whose text contains the symbol, or the members near it. The value differs between members.
-    Own,
+    Current,
     /// A named member, at one of its ports. The value is the same for all readers, also outside the members.
     Named(&'s Name, &'s PortName),
     /// No member: it stands for the value of a secret.
-    Secret(&'s SecretName, Spelling),
+    Secret(&'s SecretName, SecretEncoding),
 }
 
 impl Symbol {
     /// The subject of the symbol. Code that fills symbols checks this first.
-    pub fn whose(&self) -> Whose<'_> {
+    pub fn subject(&self) -> SymbolSubject<'_> {
         match self {
-            Self::Secret(secret) => Whose::Secret(secret, Spelling::Plain),
-            Self::SecretInUrl(secret) => Whose::Secret(secret, Spelling::InUrl),
-            Self::Outside(member, port) | Self::Inside(member, port) => Whose::Named(member, port),
+            Self::Secret(secret) => SymbolSubject::Secret(secret, SecretEncoding::Plain),
+            Self::SecretInUrl(secret) => SymbolSubject::Secret(secret, SecretEncoding::InUrl),
+            Self::Outside(member, port) | Self::Inside(member, port) => {
+                SymbolSubject::Named(member, port)
+            }
             Self::OwnName
             | Self::OwnIndex
             | Self::OwnHost
@@ -109,7 +111,7 @@ impl Symbol {
             | Self::BesidePort(..)
             | Self::FirstElse(..)
             | Self::Lasting(..)
-            | Self::EachBeside(..) => Whose::Own,
+            | Self::EachBeside(..) => SymbolSubject::Current,
         }
     }
 }
@@ -123,7 +125,7 @@ pub enum Piece {
     /// Text as it is.
     Literal(String),
     /// A hole.
-    Hole(Symbol),
+    Placeholder(Symbol),
 }
 
 /// Text with holes.
@@ -140,20 +142,20 @@ pub(crate) fn has_token_characters(text: &str) -> bool {
 }
 
 /// Whether a text carries tokens, so that it has holes.
-fn has_holes(text: &str) -> bool {
+fn has_placeholders(text: &str) -> bool {
     // Nearly all text is ASCII, which is faster to check.
     !text.is_ascii() && text.contains(OPEN)
 }
 
 /// The symbols in the holes of a tree. Keys have no holes: nothing would fill them.
-pub(crate) fn holes_of_tree(node: &Node) -> BTreeSet<Symbol> {
+pub(crate) fn tree_placeholders(node: &Node) -> BTreeSet<Symbol> {
     let mut found = BTreeSet::new();
     let mut todo = vec![node];
     while let Some(node) = todo.pop() {
         match node {
             Node::Null | Node::Bool(_) | Node::Int(_) => {}
-            Node::Str(text) | Node::Block(text) if has_holes(text) => {
-                found.extend(Text::decode(text).holes().cloned());
+            Node::Str(text) | Node::Block(text) if has_placeholders(text) => {
+                found.extend(Text::decode(text).placeholders().cloned());
             }
             Node::Str(_) | Node::Block(_) => {}
             Node::Seq(items) => todo.extend(items),
@@ -184,41 +186,44 @@ impl Text {
     }
 
     /// The symbols in the holes, without the text between them.
-    pub(crate) fn holes(&self) -> impl Iterator<Item = &Symbol> {
+    pub(crate) fn placeholders(&self) -> impl Iterator<Item = &Symbol> {
         self.0.iter().filter_map(|piece| match piece {
-            Piece::Hole(symbol) => Some(symbol),
+            Piece::Placeholder(symbol) => Some(symbol),
             Piece::Literal(_) => None,
         })
     }
 
     /// The secrets that the text refers to, and how each is spelled there.
-    pub fn secrets(&self) -> impl Iterator<Item = (&SecretName, Spelling)> {
-        self.holes().filter_map(|symbol| match symbol.whose() {
-            Whose::Secret(name, spelling) => Some((name, spelling)),
-            Whose::Own | Whose::Named(..) => None,
-        })
+    pub fn secrets(&self) -> impl Iterator<Item = (&SecretName, SecretEncoding)> {
+        self.placeholders()
+            .filter_map(|symbol| match symbol.subject() {
+                SymbolSubject::Secret(name, spelling) => Some((name, spelling)),
+                SymbolSubject::Current | SymbolSubject::Named(..) => None,
+            })
     }
 
     /// The same text, with secrets in URLs encoded where needed: as a password (`scheme://user:HERE@host`) and after a
     /// `?`. Elsewhere in a path, a secret is part of an address that was provided already encoded.
     pub(crate) fn in_urls(&self, any_text: impl Fn(&SecretName) -> bool) -> Self {
         let mut before = String::new();
-        let spelled = self.0.iter().map(|piece| match piece {
+        let escaped = self.0.iter().map(|piece| match piece {
             Piece::Literal(text) => {
                 before += text;
                 piece.clone()
             }
-            Piece::Hole(Symbol::Secret(name)) if any_text(name) && is_read_by_url(&before) => {
-                Piece::Hole(Symbol::SecretInUrl(name.clone()))
+            Piece::Placeholder(Symbol::Secret(name))
+                if any_text(name) && is_read_by_url(&before) =>
+            {
+                Piece::Placeholder(Symbol::SecretInUrl(name.clone()))
             }
-            Piece::Hole(_) => piece.clone(),
+            Piece::Placeholder(_) => piece.clone(),
         });
-        spelled.collect()
+        escaped.collect()
     }
 
     /// Whether it contains values of the member itself, so that two members on one host may read different texts.
     pub(crate) fn is_of_one_member(&self) -> bool {
-        self.holes().any(Symbol::is_of_one_member)
+        self.placeholders().any(Symbol::is_of_one_member)
     }
 
     /// The text with its holes as tokens, to be found again by [`Text::decode`].
@@ -232,7 +237,7 @@ impl Text {
         for piece in &self.0 {
             match piece {
                 Piece::Literal(literal) => text += literal,
-                Piece::Hole(symbol) => text += &fill(symbol),
+                Piece::Placeholder(symbol) => text += &fill(symbol),
             }
         }
         text
@@ -251,7 +256,7 @@ impl Text {
     /// # Panics
     /// As [`Text::decode`].
     pub(crate) fn open(text: &str) -> Option<Self> {
-        has_holes(text).then(|| Self::decode(text))
+        has_placeholders(text).then(|| Self::decode(text))
     }
 
     /// Fills every hole, and lets `literal` escape the rest for the format that holds the result.
@@ -264,7 +269,7 @@ impl Text {
             .iter()
             .map(|piece| match piece {
                 Piece::Literal(text) => literal(text),
-                Piece::Hole(symbol) => fill(symbol),
+                Piece::Placeholder(symbol) => fill(symbol),
             })
             .collect()
     }
@@ -283,7 +288,7 @@ impl Text {
             if !literal.is_empty() {
                 pieces.push(Piece::Literal(literal.to_owned()));
             }
-            pieces.push(Piece::Hole(Symbol::from_token(token)));
+            pieces.push(Piece::Placeholder(Symbol::from_token(token)));
             rest = tail;
         }
         if !rest.is_empty() {
@@ -401,7 +406,7 @@ impl FromIterator<Piece> for Text {
 
 impl From<Symbol> for Text {
     fn from(symbol: Symbol) -> Self {
-        Self(vec![Piece::Hole(symbol)])
+        Self(vec![Piece::Placeholder(symbol)])
     }
 }
 
@@ -438,7 +443,7 @@ mod tests {
                 text.pieces(),
                 [
                     Piece::Literal("a".into()),
-                    Piece::Hole(symbol),
+                    Piece::Placeholder(symbol),
                     Piece::Literal("b".into())
                 ]
             );
@@ -447,30 +452,30 @@ mod tests {
     #[test]
     fn secrets_are_spelled_for_the_urls_that_hold_them() {
         let secret = Symbol::Secret("pg-password".parse().unwrap());
-        let spelled = |text: &str| {
+        let escaped = |text: &str| {
             let text = Text::from(text.replace("HERE", &secret.token()));
-            let spelled = text.in_urls(|_| true);
-            let spellings: Vec<Spelling> =
-                spelled.secrets().map(|(_, spelling)| spelling).collect();
+            let escaped = text.in_urls(|_| true);
+            let spellings: Vec<SecretEncoding> =
+                escaped.secrets().map(|(_, spelling)| spelling).collect();
             spellings
         };
-        use Spelling::{InUrl, Plain};
-        assert_eq!(spelled("HERE"), [Plain]);
+        use SecretEncoding::{InUrl, Plain};
+        assert_eq!(escaped("HERE"), [Plain]);
         assert_eq!(
-            spelled("postgresql://app:HERE@10.0.0.1:5432/orders"),
+            escaped("postgresql://app:HERE@10.0.0.1:5432/orders"),
             [InUrl]
         );
         assert_eq!(
-            spelled("nats://a:HERE@h:1,nats://a:HERE@i:1"),
+            escaped("nats://a:HERE@h:1,nats://a:HERE@i:1"),
             [InUrl, InUrl]
         );
         assert_eq!(
-            spelled("jdbc:postgresql://h/orders?user=app&password=HERE"),
+            escaped("jdbc:postgresql://h/orders?user=app&password=HERE"),
             [InUrl]
         );
         // The end of a provided address is already encoded.
-        assert_eq!(spelled("https://hooks.example.com/services/HERE"), [Plain]);
-        assert_eq!(spelled("see https://example.com password=HERE"), [Plain]);
+        assert_eq!(escaped("https://hooks.example.com/services/HERE"), [Plain]);
+        assert_eq!(escaped("see https://example.com password=HERE"), [Plain]);
         // Values that Lurus makes have no character that a URL reads.
         let own = Text::from(format!("redis://:{secret}@h"));
         assert_eq!(own.in_urls(|_| false), own);

@@ -14,12 +14,12 @@ pub struct Tls {
     /// The cost of a change of [`Tls::AUTHORITY`].
     pub trust: Cost,
     /// The certificate of each member; `None` for clients, which get no key.
-    pub serves: Option<Serves>,
+    pub serves: Option<ServerCertificate>,
 }
 
 /// The certificate of a member that serves TLS. It has every name by which the target reaches the member.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Serves {
+pub struct ServerCertificate {
     /// The cost of replacing [`Tls::CHAIN`] and [`Tls::KEY`].
     pub renewal: Cost,
     /// Workloads that pass connections on without terminating TLS. Clients verify their names, so
@@ -32,7 +32,7 @@ pub struct Serves {
     pub advertises: bool,
     /// The TLS-only ports.
     pub ports: Vec<PortName>,
-    /// Other ports that serve the certificate. After a renewal, these are verified as well as [`Serves::ports`].
+    /// Other ports that serve the certificate. After a renewal, these are verified as well as [`ServerCertificate::ports`].
     pub other_ports: Vec<(PortName, Handshake)>,
 }
 
@@ -69,7 +69,7 @@ impl Tls {
 
     /// For a program that serves no TLS, but authenticates with [`Tls::CHAIN`] and [`Tls::KEY`]. `renewal` is the cost of replacing them.
     pub fn client_with_certificate(renewal: Cost, trust: Cost) -> Self {
-        let certificate = Serves {
+        let certificate = ServerCertificate {
             renewal,
             fronts: Vec::new(),
             names: Vec::new(),
@@ -83,7 +83,7 @@ impl Tls {
         }
     }
 
-    /// Adds a port to [`Serves::other_ports`]. It changes nothing for a client.
+    /// Adds a port to [`ServerCertificate::other_ports`]. It changes nothing for a client.
     #[must_use]
     pub fn also_on(mut self, port: impl Into<PortName>, handshake: Handshake) -> Self {
         if let Some(serves) = &mut self.serves {
@@ -98,43 +98,43 @@ impl Tls {
 /// Each step is a rolling restart of all members. The commands are for what they cannot change
 /// alone. They run in members with the files of either state, and may be repeated.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Encrypted {
+pub struct EncryptionState {
     /// The state in this plan.
     pub state: Encryption,
     /// Before the first member leaves the state below.
-    pub rising: Vec<Order>,
+    pub rising: Vec<MemberCommand>,
     /// Before the first member leaves the state above.
-    pub falling: Vec<Order>,
+    pub falling: Vec<MemberCommand>,
     /// Before [`Encryption::Required`]: each prints a line for every client that still connects
     /// without TLS, with its address and what else is known of it. Empty if the program cannot
     /// tell.
-    pub plain_clients: Vec<Order>,
+    pub plaintext_clients: Vec<MemberCommand>,
     /// Whether members refuse clients without a certificate. The rollout that turns this on updates the clients first.
     pub authenticates_clients: bool,
 }
 
 /// A command in a running member.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Order {
+pub struct MemberCommand {
     /// The member.
     pub member: Name,
     /// The command, word by word, without a shell.
     pub command: Vec<String>,
-    /// For an image without a shell: finds the word that stands for [`Order::FOUND`]. If it finds none, nothing is left to do.
-    pub lookup: Option<Lookup>,
+    /// For an image without a shell: finds the word that stands for [`MemberCommand::FOUND`]. If it finds none, nothing is left to do.
+    pub lookup: Option<OutputLookup>,
 }
 
 /// A word in the output of a command.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Lookup {
+pub struct OutputLookup {
     /// The command, in the same member.
     pub command: Vec<String>,
     /// An extended regular expression for a whole line, whose first group is the word.
     pub line: String,
 }
 
-impl Order {
-    /// The word of a command that its [`Lookup`] replaces.
+impl MemberCommand {
+    /// The word of a command that its [`OutputLookup`] replaces.
     pub const FOUND: &str = "FOUND";
 
     /// A command that needs nothing looked up.

@@ -17,17 +17,17 @@ pub struct Unsupported {
     /// The missing feature, or a component that does not support the target.
     pub what: Omitted,
     /// The settings without effect there: one entry per option.
-    pub said: Vec<Said>,
+    pub said: Vec<OptionUse>,
     /// Where the description accepts this.
     pub accepted: Option<Origin>,
     /// Whether the description must accept this. It need not if another target of the cluster supports the setting, or
     /// if the feature cannot exist on this target.
-    pub asked: bool,
+    pub needs_acceptance: bool,
 }
 
 /// An option, with everything that it was set on.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Said {
+pub struct OptionUse {
     /// The option, as authors type it; `None` for a component that does not support the target.
     pub option: Option<&'static str>,
     /// The components and hosts that it was set on, and the cluster.
@@ -37,7 +37,7 @@ pub struct Said {
 }
 
 /// `` `on` of etcd, nats and redis ``
-impl fmt::Display for Said {
+impl fmt::Display for OptionUse {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let of = listed(self.of.iter().map(|name| format!("`{name}`")));
         match self.option {

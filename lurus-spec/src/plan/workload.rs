@@ -6,7 +6,8 @@ use std::fmt;
 
 use super::{
     Body, Container, Cost, Election, Internal, KernelSetting, KeyCost, Member, MembershipContract,
-    PortName, Provided, Remembered, Resizing, Role, Runs, Spelling, Symbol, Text, Tls,
+    PortName, ProvidedFiles, Resizing, Role, SecretEncoding, StoredPeers, Symbol, TaskRuns, Text,
+    Tls,
 };
 use crate::literal::{AbsPath, Duration, EnvName, HostName, Image, Name, Port, SecretName, Size};
 use crate::localization::Words;
@@ -61,7 +62,7 @@ pub struct Workload {
     /// members share those in the same way.
     pub shared_volumes: Vec<SharedVolume>,
     /// Directories of files that the operator provides.
-    pub provided: Vec<Provided>,
+    pub provided: Vec<ProvidedFiles>,
     /// The certificates for TLS inside the cluster; `None` if its members do not use TLS.
     pub tls: Option<Tls>,
     /// The secret that its HTTP clients have to send as the user name of basic authentication, with an empty password.
@@ -93,7 +94,7 @@ pub struct Workload {
     /// The program's interactive client, which `cargo xtask exec` opens; `None` if a shell is all there is.
     pub console: Option<super::Console>,
     /// A command that prints the name of each critical alert that fires, one per line. `None` if the program does not watch others.
-    pub alarms: Option<Vec<Text>>,
+    pub alerts_command: Option<Vec<Text>>,
     /// A command that reads the files of a member as its program would, starts nothing, and fails if they are wrong. `None` if the
     /// program has none.
     pub tries: Option<Vec<String>>,
@@ -126,7 +127,7 @@ pub struct Workload {
     /// Whether every member needs an address that survives a re-creation.
     pub stable_address: bool,
     /// The steps for changing member addresses, if members store those of their peers on disk.
-    pub remembered: Option<Remembered>,
+    pub stored_peers: Option<StoredPeers>,
     /// The steps for members that come and go while others have data; `None` if the component does not say. A group whose
     /// members are [rebuilt](super::Transfer::Rebuilt) has a default.
     ///
@@ -164,7 +165,7 @@ pub struct Workload {
     pub site_paths: BTreeMap<String, String>,
     /// Whether each connection to its `sites` has to begin with a header of the PROXY protocol.
     pub needs_proxy_protocol: bool,
-    /// For a scheduled task, the line that its component's [`Comparison`](super::Comparison) prints until the task has run once.
+    /// For a scheduled task, the line that its component's [`DriftCheck`](super::DriftCheck) prints until the task has run once.
     /// `up` and a rollout on hosts run such a task.
     pub before_first_run: Option<String>,
     /// Whether its component soon makes that run by itself, so that a rollout need not wait for it.
@@ -198,10 +199,10 @@ impl Workload {
 
     /// The paths of a member at which its image may have a `VOLUME`.
     pub(crate) fn described_paths(&self, plan: &super::Plan, member: &Member) -> Vec<&str> {
-        let own = self.volumes_of(member).iter().map(|volume| &volume.mount);
+        let volumes = self.volumes_of(member).iter().map(|volume| &volume.mount);
         let shared = self.shared_volumes_of(member).into_iter();
         let shared = shared.filter(|volume| plan.shared_volume(member, volume).is_some());
-        let paths = own
+        let paths = volumes
             .chain(shared.map(|volume| &volume.mount))
             .chain(&self.scratch)
             .chain(&self.scratch_programs)
@@ -245,7 +246,7 @@ impl Workload {
             leads: None,
             switchover: None,
             console: None,
-            alarms: None,
+            alerts_command: None,
             tries: None,
             migration: None,
             migration_guards: Vec::new(),
@@ -264,7 +265,7 @@ impl Workload {
             scratch_programs: Vec::new(),
             scratch_size: None,
             stable_address: false,
-            remembered: None,
+            stored_peers: None,
             resizing: None,
             membership: MembershipContract::default(),
             roles: Vec::new(),
@@ -346,7 +347,7 @@ impl Workload {
     }
 
     /// The secrets in its variables and files, and how each is spelled there.
-    pub fn secrets(&self) -> impl Iterator<Item = (&SecretName, Spelling)> {
+    pub fn secrets(&self) -> impl Iterator<Item = (&SecretName, SecretEncoding)> {
         let texts = self.env.values().chain(self.file_secrets.values());
         texts.flat_map(Text::secrets)
     }
@@ -363,7 +364,7 @@ pub enum Kind {
         after: Vec<Name>,
     },
     /// Runs to completion on a schedule.
-    Scheduled(Box<Runs>),
+    Scheduled(Box<TaskRuns>),
 }
 
 /// Features that a program needs of an x86-64 CPU.
@@ -379,7 +380,7 @@ pub struct CpuFeatures {
 #[derive(Clone, Debug)]
 pub struct Build {
     /// The file that describes the build.
-    pub recipe: String,
+    pub dockerfile: String,
 }
 
 /// A directory of generated files.
@@ -539,12 +540,12 @@ pub struct Probe {
     /// The port to check.
     pub port: PortName,
     /// The kind of check.
-    pub asks: Ask,
+    pub check: Ask,
 }
 
 impl Probe {
     /// The series in which a host reports whether each of its members passes its [gate](Workload::gate), by the labels `service` and
-    /// `member`. The host writes it into the file of this name in [`told_by_tasks`](crate::plan::told_by_tasks).
+    /// `member`. The host writes it into the file of this name in [`task_metrics_dir`](crate::plan::task_metrics_dir).
     pub const SERIES: &'static str = "service_ready";
     /// The series in the same file that counts how often the program of an application's member has exited by itself.
     pub const RESTARTS: &'static str = "service_restarts_total";
@@ -579,7 +580,7 @@ pub struct Resources {
     pub origin: Origin,
     /// Shared memory (`/dev/shm`), where the default of 64 MiB is too small.
     pub shared_memory: Option<Size>,
-    /// Files and connections that it may have open, at most [`MOST_OPEN_FILES`].
+    /// Files and connections that it may have open, at most [`MAX_OPEN_FILES`].
     pub open_files: u32,
 }
 
@@ -602,7 +603,7 @@ impl Resources {
 }
 
 /// The kernel's default limit of open files per program (`fs.nr_open`).
-pub(crate) const MOST_OPEN_FILES: u32 = 1 << 20;
+pub(crate) const MAX_OPEN_FILES: u32 = 1 << 20;
 
 /// The maximum size of a log file of a member, before the next one is started.
 pub(crate) const LOG_FILE: Size = Size::of_bytes(50_000_000);

@@ -171,8 +171,8 @@ pub const BUILT_IN: &[BuiltIn] = &[
 
 /// The rules of every built-in component, and those that several products share.
 pub(crate) fn rules() -> impl Iterator<Item = &'static Rule> {
-    let own = BUILT_IN.iter().flat_map(|built_in| built_in.rules);
-    own.chain(rules::all()).chain(&[redis::DIRECTIVES])
+    let endpoint = BUILT_IN.iter().flat_map(|built_in| built_in.rules);
+    endpoint.chain(rules::all()).chain(&[redis::DIRECTIVES])
 }
 
 /// Lets a host run the health checks of these workloads less often: nothing there acts on them, and they would be a third of an idle

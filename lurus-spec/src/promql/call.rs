@@ -1,24 +1,24 @@
 //! Functions and aggregations, with checks of their arguments.
 
-use super::keywords::{AGGREGATIONS, EXPERIMENTS, FUNCTIONS, Last};
-use super::{Feature, Form, Kind, Mistake, Part, Reader, mistake};
+use super::keywords::{AGGREGATIONS, EXPERIMENTS, FUNCTIONS, LastArgument};
+use super::{Feature, Form, Kind, Operand, ParseError, Parser, error};
 use crate::report::nearest;
 
-impl Reader<'_> {
+impl Parser<'_> {
     /// Reads a call after its name.
-    pub(super) fn call(&mut self, name: &str, at: usize) -> Result<Part, Mistake> {
+    pub(super) fn call(&mut self, name: &str, at: usize) -> Result<Operand, ParseError> {
         let Ok(index) = FUNCTIONS.binary_search_by_key(&name, |function| function.name) else {
             if EXPERIMENTS.contains(&&*name.to_ascii_lowercase()) {
                 let why =
                     format!("`{name}` is an experiment, which the server refuses without a flag");
-                return Err(mistake(at, why));
+                return Err(error(at, why));
             }
             let names = FUNCTIONS.iter().filter(|function| function.until.is_none());
             let names = names.map(|function| function.name);
             let known = names.chain(AGGREGATIONS.iter().map(|(name, _)| *name));
             let meant = nearest(name, known);
             let ask = meant.map_or_default(|meant| format!("; did you mean `{meant}`?"));
-            return Err(mistake(at, format!("there is no function `{name}`{ask}")));
+            return Err(error(at, format!("there is no function `{name}`{ask}")));
         };
         let function = &FUNCTIONS[index];
         if function.since.is_some() || function.until.is_some() {
@@ -30,23 +30,27 @@ impl Reader<'_> {
             });
         }
         let arguments = self.arguments(name)?;
-        let takes = function.takes;
-        let (least, most) = match function.last {
-            Last::Needed => (takes.len(), Some(takes.len())),
-            Last::Optional => (takes.len() - 1, Some(takes.len())),
-            Last::Repeated => (takes.len() - 1, None),
+        let takes = function.parameters;
+        let (least, max) = match function.last {
+            LastArgument::Required => (takes.len(), Some(takes.len())),
+            LastArgument::Optional => (takes.len() - 1, Some(takes.len())),
+            LastArgument::Repeated => (takes.len() - 1, None),
         };
-        counted(name, at, arguments.len(), least, most)?;
+        counted(name, at, arguments.len(), least, max)?;
         // Repeated arguments have the type of the last one.
         let kinds = takes.iter().chain(takes.last().into_iter().cycle());
         for (argument, kind) in arguments.iter().zip(kinds) {
-            fits(name, *argument, *kind)?;
+            check_argument(name, *argument, *kind)?;
         }
-        Ok(Part::new(at, function.gives))
+        Ok(Operand::new(at, function.returns))
     }
 
     /// Reads an aggregation after its name; `None` if the name is that of a series.
-    pub(super) fn aggregation(&mut self, name: &str, at: usize) -> Option<Result<Part, Mistake>> {
+    pub(super) fn aggregation(
+        &mut self,
+        name: &str,
+        at: usize,
+    ) -> Option<Result<Operand, ParseError>> {
         let aggregation = AGGREGATIONS.iter().find(|(known, _)| *known == name)?;
         let by = self.by();
         if by.is_none() && self.peek() != Some('(') {
@@ -66,12 +70,12 @@ impl Reader<'_> {
         (name, of): (&str, Option<Kind>),
         by: Option<&str>,
         at: usize,
-    ) -> Result<Part, Mistake> {
+    ) -> Result<Operand, ParseError> {
         if let Some(by) = by {
             self.labels(by)?;
             if self.peek() != Some('(') {
                 let why = "`(` is missing after the labels of an aggregation";
-                return Err(mistake(self.at, why));
+                return Err(error(self.at, why));
             }
         }
         let arguments = self.arguments(name)?;
@@ -80,17 +84,17 @@ impl Reader<'_> {
         {
             self.labels(by)?;
         }
-        let takes: Vec<Kind> = of.into_iter().chain([Kind::Series]).collect();
+        let takes: Vec<Kind> = of.into_iter().chain([Kind::InstantVector]).collect();
         let count = takes.len();
         counted(name, at, arguments.len(), count, Some(count))?;
         for (argument, kind) in arguments.iter().zip(takes) {
-            fits(name, *argument, kind)?;
+            check_argument(name, *argument, kind)?;
         }
-        Ok(Part::new(at, Kind::Series))
+        Ok(Operand::new(at, Kind::InstantVector))
     }
 
     /// The arguments in brackets after a name.
-    fn arguments(&mut self, name: &str) -> Result<Vec<Part>, Mistake> {
+    fn arguments(&mut self, name: &str) -> Result<Vec<Operand>, ParseError> {
         let open = self.open(name)?;
         let mut arguments = Vec::new();
         if self.peek() == Some(')') {
@@ -106,7 +110,7 @@ impl Reader<'_> {
                     return Ok(arguments);
                 }
                 Some(_) => return Err(self.between()),
-                None => return Err(mistake(open, "this bracket is never closed")),
+                None => return Err(error(open, "this bracket is never closed")),
             }
         }
     }
@@ -115,51 +119,55 @@ impl Reader<'_> {
 fn counted(
     name: &str,
     at: usize,
-    given: usize,
+    argument_count: usize,
     least: usize,
-    most: Option<usize>,
-) -> Result<(), Mistake> {
-    if given >= least && most.is_none_or(|most| given <= most) {
+    max: Option<usize>,
+) -> Result<(), ParseError> {
+    if argument_count >= least && max.is_none_or(|max| argument_count <= max) {
         return Ok(());
     }
-    let bound = match most {
-        Some(most) if most == least => String::new(),
-        Some(most) if given > most => "at most ".to_owned(),
+    let bound = match max {
+        Some(max) if max == least => String::new(),
+        Some(max) if argument_count > max => "at most ".to_owned(),
         Some(_) | None => "at least ".to_owned(),
     };
-    let wanted = most.filter(|most| given > *most).unwrap_or(least);
+    let wanted = max.filter(|max| argument_count > *max).unwrap_or(least);
     let many = if wanted == 1 { "" } else { "s" };
-    let why = format!("`{name}` takes {bound}{wanted} argument{many}, and here are {given}");
-    Err(mistake(at, why))
+    let why =
+        format!("`{name}` takes {bound}{wanted} argument{many}, and here are {argument_count}");
+    Err(error(at, why))
 }
 
 /// Checks the type of an argument.
-fn fits(name: &str, argument: Part, wanted: Kind) -> Result<(), Mistake> {
-    let given = argument.kind;
-    if given == wanted {
+fn check_argument(name: &str, argument: Operand, wanted: Kind) -> Result<(), ParseError> {
+    let actual_kind = argument.kind;
+    if actual_kind == wanted {
         return Ok(());
     }
-    let why = match (wanted, given) {
-        (Kind::Span, Kind::Series) if argument.form == Form::Selector => {
+    let why = match (wanted, actual_kind) {
+        (Kind::RangeVector, Kind::InstantVector) if argument.form == Form::Selector => {
             format!("`{name}` needs a range; write `…[5m]`")
         }
-        (Kind::Span, Kind::Series) => {
+        (Kind::RangeVector, Kind::InstantVector) => {
             format!("`{name}` needs a range; put it around the series: `{name}(…[5m])`")
         }
-        (Kind::Series, Kind::Span) => {
+        (Kind::InstantVector, Kind::RangeVector) => {
             format!("`{name}` needs an instant vector; leave out the range `[…]`")
         }
-        (Kind::Series, Kind::Number) => {
+        (Kind::InstantVector, Kind::Scalar) => {
             format!("`{name}` takes series here, and this is a number")
         }
-        (Kind::Series | Kind::Span, _) => {
-            format!("`{name}` takes series here, and no {}", given.said())
+        (Kind::InstantVector | Kind::RangeVector, _) => {
+            format!("`{name}` takes series here, and no {}", actual_kind.label())
         }
-        (Kind::Number, Kind::Series) => {
+        (Kind::Scalar, Kind::InstantVector) => {
             format!("`{name}` takes a number here; of a single series write `scalar(…)`")
         }
-        (Kind::Number, _) => format!("`{name}` takes a number here, and no {}", given.said()),
+        (Kind::Scalar, _) => format!(
+            "`{name}` takes a number here, and no {}",
+            actual_kind.label()
+        ),
         (Kind::Text, _) => format!("`{name}` takes a text in quotes here"),
     };
-    Err(mistake(argument.at, why))
+    Err(error(argument.at, why))
 }

@@ -1,7 +1,7 @@
 //! Operators and their operands, with checks of the types on both sides.
 
 use super::keywords::{NEVER_SERIES, OPERATORS, Operation, Operator, TRIMS};
-use super::{Kind, Mistake, Part, Reader, mistake};
+use super::{Kind, Operand, ParseError, Parser, error};
 
 /// How deep expressions may be nested: more than people write, and less than a thread's stack holds.
 const DEEPEST: usize = 200;
@@ -19,17 +19,17 @@ struct Modifiers {
     grouping: Option<Vec<String>>,
 }
 
-impl Reader<'_> {
+impl Parser<'_> {
     /// An expression whose operators bind at least so tightly.
-    pub(super) fn expression(&mut self, least: u8) -> Result<Part, Mistake> {
+    pub(super) fn expression(&mut self, min: u8) -> Result<Operand, ParseError> {
         self.depth += 1;
         if self.depth > DEEPEST {
             let why = format!("more than {DEEPEST} expressions are nested here");
-            return Err(mistake(self.at, why));
+            return Err(error(self.at, why));
         }
         let mut left = self.operand()?;
-        while let Some(operator) = self.operator_ahead()? {
-            if operator.binds < least {
+        while let Some(operator) = self.peek_operator()? {
+            if operator.binds < min {
                 break;
             }
             let at = self.at;
@@ -48,7 +48,7 @@ impl Reader<'_> {
     }
 
     /// The operator that comes next, which is not read yet.
-    fn operator_ahead(&mut self) -> Result<Option<&'static Operator>, Mistake> {
+    fn peek_operator(&mut self) -> Result<Option<&'static Operator>, ParseError> {
         self.blank();
         let rest = &self.text[self.at..];
         let found = OPERATORS.iter().find(|operator| {
@@ -61,13 +61,13 @@ impl Reader<'_> {
         });
         if found.is_none() && rest.starts_with(['=', '!']) {
             let why = "two values are compared with `==` or `!=`";
-            return Err(mistake(self.at, why));
+            return Err(error(self.at, why));
         }
         Ok(found)
     }
 
     /// `bool`, `on (…)`, `ignoring (…)` and `group_left (…)`, in this order.
-    fn modifiers(&mut self) -> Result<Modifiers, Mistake> {
+    fn modifiers(&mut self) -> Result<Modifiers, ParseError> {
         let mut modifiers = Modifiers::default();
         if self.next_is("bool") {
             modifiers.returns_bool = true;
@@ -84,7 +84,7 @@ impl Reader<'_> {
             }
             if modifiers.matching.is_none() {
                 let why = format!("`{word}` stands behind `on (…)` or `ignoring (…)`");
-                return Err(mistake(at, why));
+                return Err(error(at, why));
             }
             let listed = self.peek() == Some('(');
             modifiers.grouping = Some(match listed {
@@ -96,7 +96,7 @@ impl Reader<'_> {
     }
 
     /// `(a, b)` after `by` and its like.
-    pub(super) fn labels(&mut self, after: &str) -> Result<Vec<String>, Mistake> {
+    pub(super) fn labels(&mut self, after: &str) -> Result<Vec<String>, ParseError> {
         let open = self.open(after)?;
         let mut labels = Vec::new();
         loop {
@@ -111,12 +111,12 @@ impl Reader<'_> {
                 Some('"' | '\'' | '`') => self.string()?,
                 Some(other) => {
                     let why = format!("`{other}` is not part of a label");
-                    return Err(mistake(at, why));
+                    return Err(error(at, why));
                 }
-                None => return Err(mistake(open, "this bracket is never closed")),
+                None => return Err(error(open, "this bracket is never closed")),
             };
             if label.is_empty() {
-                return Err(mistake(at, "the name of this label is empty"));
+                return Err(error(at, "the name of this label is empty"));
             }
             if next.is_some_and(|next| "\"'`".contains(next)) || label.contains(':') {
                 self.newer(at, "labels such as this one", "3.0");
@@ -125,7 +125,7 @@ impl Reader<'_> {
             match self.peek() {
                 Some(',') => self.at += 1,
                 Some('a'..='z' | 'A'..='Z' | '_' | '"' | '\'' | '`') => {
-                    return Err(mistake(self.at, "`,` is missing between two labels"));
+                    return Err(error(self.at, "`,` is missing between two labels"));
                 }
                 Some(_) | None => {}
             }
@@ -133,17 +133,17 @@ impl Reader<'_> {
     }
 
     /// The opening bracket that has to come after a word; returns where it stands.
-    pub(super) fn open(&mut self, after: &str) -> Result<usize, Mistake> {
+    pub(super) fn open(&mut self, after: &str) -> Result<usize, ParseError> {
         if self.peek() != Some('(') {
-            return Err(mistake(self.at, format!("`(` is missing after `{after}`")));
+            return Err(error(self.at, format!("`(` is missing after `{after}`")));
         }
         self.at += 1;
         Ok(self.at - 1)
     }
 
     /// Reads an operand with its suffixes.
-    fn operand(&mut self) -> Result<Part, Mistake> {
-        let missing = |at, what: &str| Err(mistake(at, format!("something is missing {what}")));
+    fn operand(&mut self) -> Result<Operand, ParseError> {
+        let missing = |at, what: &str| Err(error(at, format!("something is missing {what}")));
         let next = self.peek();
         let at = self.at;
         let part = match next {
@@ -152,25 +152,25 @@ impl Reader<'_> {
             Some('+' | '-') => {
                 self.at += 1;
                 let inner = self.expression(SIGN)?;
-                if !matches!(inner.kind, Kind::Number | Kind::Series) {
-                    let why = format!("{} has no sign", inner.kind.said());
-                    return Err(mistake(inner.at, why));
+                if !matches!(inner.kind, Kind::Scalar | Kind::InstantVector) {
+                    let why = format!("{} has no sign", inner.kind.label());
+                    return Err(error(inner.at, why));
                 }
                 // Suffixes belong to the operand after the sign, which has already read them.
-                return Ok(Part::new(at, inner.kind));
+                return Ok(Operand::new(at, inner.kind));
             }
             Some('"' | '\'' | '`') => {
                 self.string()?;
-                Part::new(at, Kind::Text)
+                Operand::new(at, Kind::Text)
             }
             Some('0'..='9' | '.') => {
                 self.seconds("a number")?;
-                Part::new(at, Kind::Number)
+                Operand::new(at, Kind::Scalar)
             }
             Some('{') => self.selector(None, at)?,
             Some('a'..='z' | 'A'..='Z' | '_' | ':') => self.word()?,
             Some('[') => {
-                return Err(mistake(
+                return Err(error(
                     at,
                     "a range `[…]` follows the series that it belongs to",
                 ));
@@ -178,33 +178,33 @@ impl Reader<'_> {
             Some(sign) if ")],*/%^=!<>@".contains(sign) => {
                 return missing(at, &format!("before `{sign}`"));
             }
-            Some(other) => return Err(mistake(at, format!("`{other}` means nothing in PromQL"))),
+            Some(other) => return Err(error(at, format!("`{other}` means nothing in PromQL"))),
         };
         self.followed(part)
     }
 
-    fn brackets(&mut self) -> Result<Part, Mistake> {
+    fn brackets(&mut self) -> Result<Operand, ParseError> {
         let open = self.open("")?;
         let inner = self.expression(0)?;
         match self.peek() {
             Some(')') => self.at += 1,
             Some(',') => {
                 let why = "`,` stands between the arguments of a function only";
-                return Err(mistake(self.at, why));
+                return Err(error(self.at, why));
             }
             Some(_) => return Err(self.between()),
-            None => return Err(mistake(open, "this bracket is never closed")),
+            None => return Err(error(open, "this bracket is never closed")),
         }
-        Ok(Part::new(open, inner.kind))
+        Ok(Operand::new(open, inner.kind))
     }
 
     /// A number, a call, an aggregation or the name of a series.
-    fn word(&mut self) -> Result<Part, Mistake> {
+    fn word(&mut self) -> Result<Operand, ParseError> {
         let at = self.at;
         let word = self.identifier();
         let lower = word.to_ascii_lowercase();
         if matches!(&*lower, "inf" | "nan") {
-            return Ok(Part::new(at, Kind::Number));
+            return Ok(Operand::new(at, Kind::Scalar));
         }
         if let Some(aggregation) = self.aggregation(&lower, at) {
             return aggregation;
@@ -219,7 +219,7 @@ impl Reader<'_> {
             behind != "offset" && !is_operator(&behind)
         };
         if NEVER_SERIES.contains(&&*lower) || (is_operator(&lower) && is_operand) {
-            return Err(mistake(at, format!("something is missing before `{word}`")));
+            return Err(error(at, format!("something is missing before `{word}`")));
         }
         if next == Some('(') {
             return self.call(&word, at);
@@ -228,7 +228,7 @@ impl Reader<'_> {
     }
 
     /// The error for text after an operand that is not an operator.
-    pub(super) fn between(&mut self) -> Mistake {
+    pub(super) fn between(&mut self) -> ParseError {
         let at = self.at;
         let next = self.peek().unwrap_or_default();
         let word = self.identifier();
@@ -243,72 +243,72 @@ impl Reader<'_> {
             _ if !word.is_empty() => format!("an operator is missing before `{word}`"),
             _ => format!("`{next}` means nothing in PromQL"),
         };
-        mistake(at, why)
+        error(at, why)
     }
 }
 
 /// Checks the types on both sides of an operator.
 fn joined(
-    left: Part,
+    left: Operand,
     (operator, at): (&Operator, usize),
     modifiers: &Modifiers,
-    right: Part,
-) -> Result<Part, Mistake> {
+    right: Operand,
+) -> Result<Operand, ParseError> {
     let sign = operator.sign;
     for side in [left, right] {
-        if !matches!(side.kind, Kind::Number | Kind::Series) {
-            let why = format!("`{sign}` takes no {}", side.kind.said());
-            return Err(mistake(side.at, why));
+        if !matches!(side.kind, Kind::Scalar | Kind::InstantVector) {
+            let why = format!("`{sign}` takes no {}", side.kind.label());
+            return Err(error(side.at, why));
         }
     }
-    let numbers = [left, right].map(|side| side.kind == Kind::Number);
+    let numbers = [left, right].map(|side| side.kind == Kind::Scalar);
     let is_comparison = operator.operation == Operation::Comparison;
     if modifiers.returns_bool && !is_comparison {
         let why = format!("`bool` belongs to a comparison, and not to `{sign}`");
-        return Err(mistake(at, why));
+        return Err(error(at, why));
     }
     if is_comparison && !modifiers.returns_bool && numbers == [true, true] {
         let why = format!("two numbers are compared with `{sign} bool`");
-        return Err(mistake(at, why));
+        return Err(error(at, why));
     }
     let either = numbers[0] || numbers[1];
     if operator.operation == Operation::Set && either {
         let number = if numbers[0] { left } else { right };
         let why = format!("`{sign}` joins series, and this is a number: write `vector(…)`");
-        return Err(mistake(number.at, why));
+        return Err(error(number.at, why));
     }
     if let Some((on, labels)) = &modifiers.matching {
         if either && !labels.is_empty() {
             let why = "labels are matched between series only, and one side is a number";
-            return Err(mistake(at, why));
+            return Err(error(at, why));
         }
         let grouping = modifiers.grouping.as_deref();
         if !either && operator.operation == Operation::Set && grouping.is_some() {
             let why = format!("`{sign}` groups nothing: leave `group_left` or `group_right` out");
-            return Err(mistake(at, why));
+            return Err(error(at, why));
         }
         let mut grouped = grouping.unwrap_or_default().iter();
         if let Some(both) = grouped.find(|label| *on && labels.contains(label)) {
             let why = format!("label `{both}` is matched already: leave it out of the group");
-            return Err(mistake(at, why));
+            return Err(error(at, why));
         }
     }
     let kind = if numbers == [true, true] {
-        Kind::Number
+        Kind::Scalar
     } else {
-        Kind::Series
+        Kind::InstantVector
     };
-    Ok(Part::new(left.at, kind))
+    Ok(Operand::new(left.at, kind))
 }
 
 impl Kind {
     /// As a part of a sentence that says what something is not.
-    pub(super) fn said(self) -> &'static str {
+    pub(super) fn label(self) -> &'static str {
         match self {
-            Self::Number => "number",
+            Self::Scalar => "number",
             Self::Text => "text",
-            Self::Series => "series",
-            Self::Span => "range",
+            Self::InstantVector => "series",
+            Self::RangeVector => "range",
         }
     }
 }

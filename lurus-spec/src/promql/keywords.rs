@@ -1,7 +1,7 @@
 //! The keywords, operators and functions of PromQL, as in `promql/parser/functions.go` and `generated_parser.y` of
 //! [`RELEASE`].
 
-use super::Kind::{self, Number, Series, Span, Text};
+use super::Kind::{self, InstantVector, RangeVector, Scalar, Text};
 
 /// The release of Prometheus whose language this is. For a newer one, compare these tables with its sources, and add what
 /// is new with its `since`.
@@ -71,17 +71,17 @@ pub(super) const NEVER_SERIES: &[&str] = &[
 /// What makes one series of many, with the type of its parameter before the series.
 pub(super) const AGGREGATIONS: &[(&str, Option<Kind>)] = &[
     ("avg", None),
-    ("bottomk", Some(Number)),
+    ("bottomk", Some(Scalar)),
     ("count", None),
     ("count_values", Some(Text)),
     ("group", None),
     ("max", None),
     ("min", None),
-    ("quantile", Some(Number)),
+    ("quantile", Some(Scalar)),
     ("stddev", None),
     ("stdvar", None),
     ("sum", None),
-    ("topk", Some(Number)),
+    ("topk", Some(Scalar)),
 ];
 
 /// Functions, aggregations and modifiers that a server knows only when it is started with a flag, which no generated one is.
@@ -112,9 +112,9 @@ pub(super) const EXPERIMENTS: &[&str] = &[
 
 pub(super) struct Function {
     pub(super) name: &'static str,
-    pub(super) takes: &'static [Kind],
-    pub(super) last: Last,
-    pub(super) gives: Kind,
+    pub(super) parameters: &'static [Kind],
+    pub(super) last: LastArgument,
+    pub(super) returns: Kind,
     /// The first release that has it; none when all old ones do.
     pub(super) since: Option<&'static str>,
     /// The first release without it.
@@ -123,34 +123,34 @@ pub(super) struct Function {
 
 /// How often the last argument of a function stands there.
 #[derive(Clone, Copy)]
-pub(super) enum Last {
+pub(super) enum LastArgument {
     /// Once.
-    Needed,
+    Required,
     /// Once or not at all.
     Optional,
     /// Any number of times, including none.
     Repeated,
 }
 
-const fn of(name: &'static str, takes: &'static [Kind]) -> Function {
+const fn of(name: &'static str, parameters: &'static [Kind]) -> Function {
     Function {
         name,
-        takes,
-        last: Last::Needed,
-        gives: Series,
+        parameters,
+        last: LastArgument::Required,
+        returns: InstantVector,
         since: None,
         until: None,
     }
 }
 
 impl Function {
-    const fn last(self, last: Last) -> Self {
+    const fn last(self, last: LastArgument) -> Self {
         Self { last, ..self }
     }
 
     const fn number(self) -> Self {
         Self {
-            gives: Number,
+            returns: Scalar,
             ..self
         }
     }
@@ -172,77 +172,77 @@ impl Function {
 
 /// Every function that needs no server flag, sorted for binary search.
 pub(super) const FUNCTIONS: &[Function] = &[
-    of("abs", &[Series]),
-    of("absent", &[Series]),
-    of("absent_over_time", &[Span]),
-    of("acos", &[Series]),
-    of("acosh", &[Series]),
-    of("asin", &[Series]),
-    of("asinh", &[Series]),
-    of("atan", &[Series]),
-    of("atanh", &[Series]),
-    of("avg_over_time", &[Span]),
-    of("ceil", &[Series]),
-    of("changes", &[Span]),
-    of("clamp", &[Series, Number, Number]),
-    of("clamp_max", &[Series, Number]),
-    of("clamp_min", &[Series, Number]),
-    of("cos", &[Series]),
-    of("cosh", &[Series]),
-    of("count_over_time", &[Span]),
-    of("day_of_month", &[Series]).last(Last::Optional),
-    of("day_of_week", &[Series]).last(Last::Optional),
-    of("day_of_year", &[Series]).last(Last::Optional),
-    of("days_in_month", &[Series]).last(Last::Optional),
-    of("deg", &[Series]),
-    of("delta", &[Span]),
-    of("deriv", &[Span]),
-    of("exp", &[Series]),
-    of("floor", &[Series]),
-    of("histogram_avg", &[Series]).since("2.51"),
-    of("histogram_count", &[Series]),
-    of("histogram_fraction", &[Number, Number, Series]),
-    of("histogram_quantile", &[Number, Series]),
-    of("histogram_stddev", &[Series]),
-    of("histogram_stdvar", &[Series]),
-    of("histogram_sum", &[Series]),
-    of("holt_winters", &[Span, Number, Number]).until("3.0"),
-    of("hour", &[Series]).last(Last::Optional),
-    of("idelta", &[Span]),
-    of("increase", &[Span]),
-    of("irate", &[Span]),
-    of("label_join", &[Series, Text, Text, Text]).last(Last::Repeated),
-    of("label_replace", &[Series, Text, Text, Text, Text]),
-    of("last_over_time", &[Span]),
-    of("ln", &[Series]),
-    of("log10", &[Series]),
-    of("log2", &[Series]),
-    of("max_over_time", &[Span]),
-    of("min_over_time", &[Span]),
-    of("minute", &[Series]).last(Last::Optional),
-    of("month", &[Series]).last(Last::Optional),
+    of("abs", &[InstantVector]),
+    of("absent", &[InstantVector]),
+    of("absent_over_time", &[RangeVector]),
+    of("acos", &[InstantVector]),
+    of("acosh", &[InstantVector]),
+    of("asin", &[InstantVector]),
+    of("asinh", &[InstantVector]),
+    of("atan", &[InstantVector]),
+    of("atanh", &[InstantVector]),
+    of("avg_over_time", &[RangeVector]),
+    of("ceil", &[InstantVector]),
+    of("changes", &[RangeVector]),
+    of("clamp", &[InstantVector, Scalar, Scalar]),
+    of("clamp_max", &[InstantVector, Scalar]),
+    of("clamp_min", &[InstantVector, Scalar]),
+    of("cos", &[InstantVector]),
+    of("cosh", &[InstantVector]),
+    of("count_over_time", &[RangeVector]),
+    of("day_of_month", &[InstantVector]).last(LastArgument::Optional),
+    of("day_of_week", &[InstantVector]).last(LastArgument::Optional),
+    of("day_of_year", &[InstantVector]).last(LastArgument::Optional),
+    of("days_in_month", &[InstantVector]).last(LastArgument::Optional),
+    of("deg", &[InstantVector]),
+    of("delta", &[RangeVector]),
+    of("deriv", &[RangeVector]),
+    of("exp", &[InstantVector]),
+    of("floor", &[InstantVector]),
+    of("histogram_avg", &[InstantVector]).since("2.51"),
+    of("histogram_count", &[InstantVector]),
+    of("histogram_fraction", &[Scalar, Scalar, InstantVector]),
+    of("histogram_quantile", &[Scalar, InstantVector]),
+    of("histogram_stddev", &[InstantVector]),
+    of("histogram_stdvar", &[InstantVector]),
+    of("histogram_sum", &[InstantVector]),
+    of("holt_winters", &[RangeVector, Scalar, Scalar]).until("3.0"),
+    of("hour", &[InstantVector]).last(LastArgument::Optional),
+    of("idelta", &[RangeVector]),
+    of("increase", &[RangeVector]),
+    of("irate", &[RangeVector]),
+    of("label_join", &[InstantVector, Text, Text, Text]).last(LastArgument::Repeated),
+    of("label_replace", &[InstantVector, Text, Text, Text, Text]),
+    of("last_over_time", &[RangeVector]),
+    of("ln", &[InstantVector]),
+    of("log10", &[InstantVector]),
+    of("log2", &[InstantVector]),
+    of("max_over_time", &[RangeVector]),
+    of("min_over_time", &[RangeVector]),
+    of("minute", &[InstantVector]).last(LastArgument::Optional),
+    of("month", &[InstantVector]).last(LastArgument::Optional),
     of("pi", &[]).number(),
-    of("predict_linear", &[Span, Number]),
-    of("present_over_time", &[Span]),
-    of("quantile_over_time", &[Number, Span]),
-    of("rad", &[Series]),
-    of("rate", &[Span]),
-    of("resets", &[Span]),
-    of("round", &[Series, Number]).last(Last::Optional),
-    of("scalar", &[Series]).number(),
-    of("sgn", &[Series]),
-    of("sin", &[Series]),
-    of("sinh", &[Series]),
-    of("sort", &[Series]),
-    of("sort_desc", &[Series]),
-    of("sqrt", &[Series]),
-    of("stddev_over_time", &[Span]),
-    of("stdvar_over_time", &[Span]),
-    of("sum_over_time", &[Span]),
-    of("tan", &[Series]),
-    of("tanh", &[Series]),
+    of("predict_linear", &[RangeVector, Scalar]),
+    of("present_over_time", &[RangeVector]),
+    of("quantile_over_time", &[Scalar, RangeVector]),
+    of("rad", &[InstantVector]),
+    of("rate", &[RangeVector]),
+    of("resets", &[RangeVector]),
+    of("round", &[InstantVector, Scalar]).last(LastArgument::Optional),
+    of("scalar", &[InstantVector]).number(),
+    of("sgn", &[InstantVector]),
+    of("sin", &[InstantVector]),
+    of("sinh", &[InstantVector]),
+    of("sort", &[InstantVector]),
+    of("sort_desc", &[InstantVector]),
+    of("sqrt", &[InstantVector]),
+    of("stddev_over_time", &[RangeVector]),
+    of("stdvar_over_time", &[RangeVector]),
+    of("sum_over_time", &[RangeVector]),
+    of("tan", &[InstantVector]),
+    of("tanh", &[InstantVector]),
     of("time", &[]).number(),
-    of("timestamp", &[Series]),
-    of("vector", &[Number]),
-    of("year", &[Series]).last(Last::Optional),
+    of("timestamp", &[InstantVector]),
+    of("vector", &[Scalar]),
+    of("year", &[InstantVector]).last(LastArgument::Optional),
 ];

@@ -2,12 +2,12 @@
 
 use std::borrow::Cow;
 
-use super::{Mistake, Reader, mistake};
+use super::{ParseError, Parser, error};
 use crate::literal::Duration;
 
-impl Reader<'_> {
+impl Parser<'_> {
     /// A number, or a duration, which counts as its seconds.
-    pub(super) fn seconds(&mut self, wanted: &str) -> Result<f64, Mistake> {
+    pub(super) fn seconds(&mut self, wanted: &str) -> Result<f64, ParseError> {
         let start = self.at;
         let rest = &self.text[start..];
         let mut before = ' ';
@@ -35,14 +35,14 @@ impl Reader<'_> {
                 }
                 Ok(time.as_millis() as f64 / 1000.0)
             }
-            Err(_) => Err(mistake(start, format!("`{text}` is not {wanted}"))),
+            Err(_) => Err(error(start, format!("`{text}` is not {wanted}"))),
         }
     }
 
     /// A string in quotes, without them and with its escapes replaced.
-    pub(super) fn string(&mut self) -> Result<String, Mistake> {
+    pub(super) fn string(&mut self) -> Result<String, ParseError> {
         let open = self.at;
-        let never = || mistake(open, "this string is never closed");
+        let never = || error(open, "this string is never closed");
         let rest = &self.text[open..];
         let quote = rest.chars().next().unwrap_or('"');
         let mut value = Vec::new();
@@ -51,7 +51,7 @@ impl Reader<'_> {
             let c = rest[at..].chars().next().ok_or_else(never)?;
             if c == char::REPLACEMENT_CHARACTER {
                 // The server cannot tell it from bytes that are no text.
-                return Err(mistake(
+                return Err(error(
                     open + at,
                     format!("`{c}` is no letter: it replaced one"),
                 ));
@@ -68,7 +68,7 @@ impl Reader<'_> {
                     let (sign, length) = escaped(&rest[at..], quote).ok_or_else(|| {
                         let other = rest[at..].chars().next().unwrap_or(' ');
                         let why = format!("`\\{other}` is no escape; write `\\\\{other}`");
-                        mistake(open + begin, why)
+                        error(open + begin, why)
                     })?;
                     value.extend(sign);
                     at += length;
@@ -148,8 +148,8 @@ fn joined(text: &str) -> Option<Cow<'_, str>> {
 }
 
 /// The value of a string in quotes, in the notation of Go, and its length with them.
-pub(crate) fn unquote(text: &str) -> Result<(String, usize), Mistake> {
-    let mut reader = Reader::new(text);
+pub(crate) fn unquote(text: &str) -> Result<(String, usize), ParseError> {
+    let mut reader = Parser::new(text);
     let value = reader.string()?;
     Ok((value, reader.at))
 }
@@ -194,7 +194,7 @@ fn escaped(rest: &str, quote: char) -> Option<(Vec<u8>, usize)> {
 ///
 /// # Errors
 /// When it is none.
-pub fn duration(text: &str, at: usize) -> Result<Duration, Mistake> {
+pub fn duration(text: &str, at: usize) -> Result<Duration, ParseError> {
     /// From long to short, as they stand behind each other.
     const UNITS: [(&str, u64); 7] = [
         ("y", 31_536_000_000),
@@ -206,10 +206,10 @@ pub fn duration(text: &str, at: usize) -> Result<Duration, Mistake> {
         ("ms", 1),
     ];
     /// The largest time range of the server: it counts nanoseconds in 63 bits.
-    const LONGEST: u64 = i64::MAX as u64 / 1_000_000;
+    const MAX_RANGE: u64 = i64::MAX as u64 / 1_000_000;
     let refuse = || {
         let why = format!("`{text}` is not a duration; write one such as `5m`");
-        mistake(at, why)
+        error(at, why)
     };
     let mut rest = text;
     let mut millis: u64 = 0;
@@ -226,7 +226,7 @@ pub fn duration(text: &str, at: usize) -> Result<Duration, Mistake> {
         millis = millis.saturating_add(number.saturating_mul(*length));
         rest = &rest[letters..];
     }
-    if text.is_empty() || millis > LONGEST {
+    if text.is_empty() || millis > MAX_RANGE {
         return Err(refuse());
     }
     Ok(Duration::millis(millis))

@@ -6,10 +6,10 @@
 //!
 //! Not `regex-syntax`: it refuses patterns that Prometheus accepts, such as `{id}`, `\Qa*\E` and `[[]`.
 
-use super::{Mistake, mistake};
+use super::{ParseError, error};
 
 /// The most repetitions that a pattern may ask for, those inside each other multiplied.
-const MOST: u32 = 1000;
+const MAX_REPETITIONS: u32 = 1000;
 
 /// How deep groups may be nested: more than people write, and less than a thread's stack holds.
 const DEEPEST: usize = 200;
@@ -27,18 +27,18 @@ const CLASSES: &[&str] = &[
 ];
 
 /// Reads a pattern; says whether it matches the empty text.
-pub(super) fn read(pattern: &str) -> Result<bool, Mistake> {
+pub(super) fn read(pattern: &str) -> Result<bool, ParseError> {
     let mut reader = Pattern {
         text: pattern,
         at: 0,
         depth: 0,
     };
-    let whole = reader.alternatives()?;
+    let full_pattern = reader.alternatives()?;
     match reader.peek() {
-        None => Ok(whole.empty),
+        None => Ok(full_pattern.empty),
         Some(_) => {
             let why = "`)` closes nothing in this pattern; write `\\\\)`";
-            Err(mistake(reader.at, why))
+            Err(error(reader.at, why))
         }
     }
 }
@@ -80,10 +80,10 @@ impl Pattern<'_> {
     }
 
     /// Reads the alternatives between `|`, up to a closing bracket.
-    fn alternatives(&mut self) -> Result<Part, Mistake> {
+    fn alternatives(&mut self) -> Result<Part, ParseError> {
         self.depth += 1;
         if self.depth > DEEPEST {
-            return Err(mistake(self.at, "too many groups are nested here"));
+            return Err(error(self.at, "too many groups are nested here"));
         }
         let mut all = self.sequence()?;
         while self.next_is("|") {
@@ -95,31 +95,31 @@ impl Pattern<'_> {
         Ok(all)
     }
 
-    fn sequence(&mut self) -> Result<Part, Mistake> {
+    fn sequence(&mut self) -> Result<Part, ParseError> {
         let mut whole = PLACE;
         let mut last: Option<Part> = None;
         let mut is_repeated = false;
         while let Some(next) = self.peek().filter(|next| !matches!(next, '|' | ')')) {
             let at = self.at;
-            if let Some((least, most)) = self.repetition()? {
-                let shown = &self.text[at..self.at];
+            if let Some((min, max)) = self.repetition()? {
+                let display = &self.text[at..self.at];
                 let Some(of) = last.as_mut() else {
                     let why = format!(
-                        "nothing stands before `{shown}` that it repeats; write `.{shown}`"
+                        "nothing stands before `{display}` that it repeats; write `.{display}`"
                     );
-                    return Err(mistake(at, why));
+                    return Err(error(at, why));
                 };
                 if is_repeated {
-                    let why = format!("`{shown}` repeats a repetition");
-                    return Err(mistake(at, why));
+                    let why = format!("`{display}` repeats a repetition");
+                    return Err(error(at, why));
                 }
                 self.next_is("?");
                 is_repeated = true;
-                of.empty |= least == 0;
-                of.times *= most.unwrap_or(least).max(1);
-                if of.times > MOST {
-                    let why = format!("more than {MOST} repetitions are asked for");
-                    return Err(mistake(at, why));
+                of.empty |= min == 0;
+                of.times *= max.unwrap_or(min).max(1);
+                if of.times > MAX_REPETITIONS {
+                    let why = format!("more than {MAX_REPETITIONS} repetitions are asked for");
+                    return Err(error(at, why));
                 }
                 continue;
             }
@@ -134,10 +134,10 @@ impl Pattern<'_> {
     }
 
     /// How often the part before is repeated, where that is what comes next.
-    fn repetition(&mut self) -> Result<Option<(u32, Option<u32>)>, Mistake> {
-        for (sign, least, most) in [("*", 0, None), ("+", 1, None), ("?", 0, Some(1))] {
+    fn repetition(&mut self) -> Result<Option<(u32, Option<u32>)>, ParseError> {
+        for (sign, min, max) in [("*", 0, None), ("+", 1, None), ("?", 0, Some(1))] {
             if self.next_is(sign) {
-                return Ok(Some((least, most)));
+                return Ok(Some((min, max)));
             }
         }
         let rest = &self.text[self.at..];
@@ -150,30 +150,27 @@ impl Pattern<'_> {
             let is_number = digits && (text.len() == 1 || !text.starts_with('0'));
             is_number.then(|| text.parse::<u32>().unwrap_or(u32::MAX))
         };
-        let (least, most) = match inside.split_once(',') {
+        let (min, max) = match inside.split_once(',') {
             None => (number(inside), number(inside)),
-            Some((least, "")) => (number(least), None),
+            Some((min, "")) => (number(min), None),
             // With a bound that is no number, the brace stands for itself.
-            Some((least, most)) => (
-                number(least).filter(|_| number(most).is_some()),
-                number(most),
-            ),
+            Some((min, max)) => (number(min).filter(|_| number(max).is_some()), number(max)),
         };
-        let Some(least) = least else {
+        let Some(min) = min else {
             return Ok(None);
         };
-        if least.max(most.unwrap_or(0)) > MOST || most.is_some_and(|most| most < least) {
+        if min.max(max.unwrap_or(0)) > MAX_REPETITIONS || max.is_some_and(|max| max < min) {
             let why = format!(
-                "`{{{inside}}}` asks for more than {MOST} repetitions, or for less than none"
+                "`{{{inside}}}` asks for more than {MAX_REPETITIONS} repetitions, or for less than none"
             );
-            return Err(mistake(self.at, why));
+            return Err(error(self.at, why));
         }
         self.at += inside.len() + 2;
-        Ok(Some((least, most)))
+        Ok(Some((min, max)))
     }
 
     /// A sign, a class or a group; none of a switch, which repeats nothing.
-    fn part(&mut self, next: char) -> Result<Option<Part>, Mistake> {
+    fn part(&mut self, next: char) -> Result<Option<Part>, ParseError> {
         match next {
             '(' => return self.group(),
             '[' => self.class()?,
@@ -187,7 +184,7 @@ impl Pattern<'_> {
         Ok(Some(SIGN))
     }
 
-    fn group(&mut self) -> Result<Option<Part>, Mistake> {
+    fn group(&mut self) -> Result<Option<Part>, ParseError> {
         let open = self.at;
         self.at += 1;
         if self.next_is("?P<") || self.next_is("?<") {
@@ -198,7 +195,7 @@ impl Pattern<'_> {
             });
             let Some(name) = name else {
                 let why = "Prometheus looks at no text before or behind: `(?<` begins a name here";
-                return Err(mistake(open, why));
+                return Err(error(open, why));
             };
             self.at += name.len() + 1;
         } else if self.next_is("?") {
@@ -212,7 +209,7 @@ impl Pattern<'_> {
             if !known(on) || off.is_some_and(|off| off.is_empty() || !known(off)) {
                 let why =
                     "Prometheus does not know this kind of group, and looks neither ahead nor back";
-                return Err(mistake(open, why));
+                return Err(error(open, why));
             }
             self.at += length;
             if self.next_is(")") {
@@ -223,14 +220,14 @@ impl Pattern<'_> {
         let inner = self.alternatives()?;
         match self.next_is(")") {
             true => Ok(Some(inner)),
-            false => Err(mistake(open, "this bracket is never closed in the pattern")),
+            false => Err(error(open, "this bracket is never closed in the pattern")),
         }
     }
 
     /// `[…]`
-    fn class(&mut self) -> Result<(), Mistake> {
+    fn class(&mut self) -> Result<(), ParseError> {
         let open = self.at;
-        let never = || mistake(open, "this bracket is never closed in the pattern");
+        let never = || error(open, "this bracket is never closed in the pattern");
         self.at += 1;
         self.next_is("^");
         let mut is_first = true;
@@ -247,7 +244,7 @@ impl Pattern<'_> {
             if let Some((name, _)) = class.and_then(|rest| rest.split_once(":]")) {
                 if !CLASSES.contains(&name.trim_prefix('^')) {
                     let why = format!("there are no signs called `[:{name}:]`");
-                    return Err(mistake(at, why));
+                    return Err(error(at, why));
                 }
                 self.at += name.len() + 4;
                 continue;
@@ -261,14 +258,14 @@ impl Pattern<'_> {
                 let to = self.sign_of_class()?;
                 if to.is_none_or(|to| to < from) {
                     let why = format!("`{}` goes backwards", &self.text[at..self.at]);
-                    return Err(mistake(at, why));
+                    return Err(error(at, why));
                 }
             }
         }
     }
 
     /// A sign between square brackets; none of a class of signs.
-    fn sign_of_class(&mut self) -> Result<Option<char>, Mistake> {
+    fn sign_of_class(&mut self) -> Result<Option<char>, ParseError> {
         match self.peek() {
             Some('\\') if self.is_class() => self.escape().map(|_| None),
             Some('\\') => self.character().map(Some),
@@ -285,11 +282,11 @@ impl Pattern<'_> {
         self.text[self.at + 1..].starts_with(['d', 'D', 's', 'S', 'w', 'W', 'p', 'P'])
     }
 
-    fn escape(&mut self) -> Result<Part, Mistake> {
+    fn escape(&mut self) -> Result<Part, ParseError> {
         let at = self.at;
         let rest = &self.text[at + 1..];
         let Some(kind) = rest.chars().next() else {
-            return Err(mistake(at, "nothing stands behind the last backslash"));
+            return Err(error(at, "nothing stands behind the last backslash"));
         };
         let is_category = matches!(kind, 'p' | 'P');
         if is_category {
@@ -302,7 +299,7 @@ impl Pattern<'_> {
             let is_script = plain.len() > 2 && plain.starts_with(|c: char| c.is_ascii_uppercase());
             if !CATEGORIES.contains(&plain) && !is_script {
                 let why = format!("Unicode has no signs called `{plain}`");
-                return Err(mistake(at, why));
+                return Err(error(at, why));
             }
             self.at += 2 + name.len() + braces;
             return Ok(SIGN);
@@ -324,17 +321,17 @@ impl Pattern<'_> {
     }
 
     /// A single sign behind a backslash.
-    fn character(&mut self) -> Result<char, Mistake> {
+    fn character(&mut self) -> Result<char, ParseError> {
         let at = self.at;
         let rest = &self.text[at + 1..];
         let refuse = || {
-            let shown: String = self.text[at..].chars().take(2).collect();
-            let why = format!("`{shown}` means nothing in a pattern of Prometheus");
-            mistake(at, why)
+            let display: String = self.text[at..].chars().take(2).collect();
+            let why = format!("`{display}` means nothing in a pattern of Prometheus");
+            error(at, why)
         };
         let kind = rest.chars().next().ok_or_else(refuse)?;
-        let octal = |most: usize| {
-            let digits = rest.bytes().take(most);
+        let octal = |max: usize| {
+            let digits = rest.bytes().take(max);
             let digits = digits.take_while(|digit| matches!(digit, b'0'..=b'7'));
             digits.count()
         };

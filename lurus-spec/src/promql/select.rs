@@ -1,11 +1,15 @@
 //! Selectors: the conditions in braces, and the time range, `offset` and `@` after them.
 
-use super::{Compare, Form, Kind, Matcher, Mistake, Part, Reader, Selector, mistake, pattern};
+use super::{Form, Kind, MatchOp, Matcher, Operand, ParseError, Parser, Selector, error, pattern};
 use crate::literal::Duration;
 
-impl Reader<'_> {
+impl Parser<'_> {
     /// Reads a selector after its name.
-    pub(super) fn selector(&mut self, name: Option<String>, at: usize) -> Result<Part, Mistake> {
+    pub(super) fn selector(
+        &mut self,
+        name: Option<String>,
+        at: usize,
+    ) -> Result<Operand, ParseError> {
         let mut matchers = Vec::new();
         if self.peek() == Some('{') {
             matchers = self.braces()?;
@@ -14,16 +18,16 @@ impl Reader<'_> {
         match (&name, named) {
             (Some(name), Some(again)) => {
                 let why = format!("the series is called `{name}` already");
-                return Err(mistake(again.at, why));
+                return Err(error(again.at, why));
             }
-            (None, _) if matchers.iter().all(Matcher::takes_nothing) => {
+            (None, _) if matchers.iter().all(Matcher::matches_empty) => {
                 let why = match matchers.is_empty() {
                     true => "`{}` selects everything; say what",
                     false => {
                         "this selects everything: one condition has to ask for a label that is there"
                     }
                 };
-                return Err(mistake(at, why));
+                return Err(error(at, why));
             }
             _ => {}
         }
@@ -33,14 +37,14 @@ impl Reader<'_> {
             range: None,
             at,
         });
-        Ok(Part {
+        Ok(Operand {
             at,
-            kind: Kind::Series,
+            kind: Kind::InstantVector,
             form: Form::Selector,
         })
     }
 
-    fn braces(&mut self) -> Result<Vec<Matcher>, Mistake> {
+    fn braces(&mut self) -> Result<Vec<Matcher>, ParseError> {
         let open = self.at;
         self.at += 1;
         let mut matchers = Vec::new();
@@ -55,7 +59,7 @@ impl Reader<'_> {
                 Some('a'..='z' | 'A'..='Z' | '_') => {
                     let label = self.identifier();
                     if let Some(colon) = label.find(':') {
-                        return Err(mistake(at + colon, "`:` is no part of a label"));
+                        return Err(error(at + colon, "`:` is no part of a label"));
                     }
                     matchers.push(self.matcher(label, at)?);
                     self.divided()?;
@@ -67,7 +71,7 @@ impl Reader<'_> {
                     matchers.push(match self.peek() {
                         Some(',' | '}') | None => Matcher {
                             label: "__name__".to_owned(),
-                            compares: Compare::Equal,
+                            compares: MatchOp::Equal,
                             value: name,
                             at,
                             value_at: at + 1,
@@ -78,52 +82,52 @@ impl Reader<'_> {
                 }
                 Some(other) => {
                     let why = format!("a label is expected here, not `{other}`");
-                    return Err(mistake(at, why));
+                    return Err(error(at, why));
                 }
-                None => return Err(mistake(open, "this brace is never closed")),
+                None => return Err(error(open, "this brace is never closed")),
             }
         }
     }
 
     /// The comma behind a condition, unless it is the last one.
-    fn divided(&mut self) -> Result<(), Mistake> {
+    fn divided(&mut self) -> Result<(), ParseError> {
         match self.peek() {
             Some(',') => self.at += 1,
             Some('}') | None => {}
-            Some(_) => return Err(mistake(self.at, "`,` is missing between two conditions")),
+            Some(_) => return Err(error(self.at, "`,` is missing between two conditions")),
         }
         Ok(())
     }
 
-    fn matcher(&mut self, label: String, at: usize) -> Result<Matcher, Mistake> {
+    fn matcher(&mut self, label: String, at: usize) -> Result<Matcher, ParseError> {
         self.blank();
         let rest = &self.text[self.at..];
         let (compares, length) = if rest.starts_with("=~") {
-            (Compare::Matches, 2)
+            (MatchOp::Matches, 2)
         } else if rest.starts_with("!~") {
-            (Compare::MatchesNot, 2)
+            (MatchOp::MatchesNot, 2)
         } else if rest.starts_with("!=") {
-            (Compare::Unequal, 2)
+            (MatchOp::Unequal, 2)
         } else if rest.starts_with('=') {
-            (Compare::Equal, 1)
+            (MatchOp::Equal, 1)
         } else {
             let why = "a label is compared with `=`, `!=`, `=~` or `!~`";
-            return Err(mistake(self.at, why));
+            return Err(error(self.at, why));
         };
         self.at += length;
         if !matches!(self.peek(), Some('"' | '\'' | '`')) {
             let why = format!("`{label}` is compared with a string in quotes");
-            return Err(mistake(self.at, why));
+            return Err(error(self.at, why));
         }
         let value_at = self.at + 1;
         let value = self.string()?;
-        if matches!(compares, Compare::Matches | Compare::MatchesNot)
+        if matches!(compares, MatchOp::Matches | MatchOp::MatchesNot)
             && let Err(wrong) = pattern::read(&value)
         {
             // Behind an escape the places in the text and in its value differ.
             let as_written = self.text[value_at..].starts_with(&value);
             let inside = if as_written { wrong.at } else { 0 };
-            return Err(mistake(value_at + inside, wrong.why));
+            return Err(error(value_at + inside, wrong.reason));
         }
         Ok(Matcher {
             label,
@@ -135,7 +139,7 @@ impl Reader<'_> {
     }
 
     /// Reads the suffixes of an operand: `[5m]`, `[1h:5m]`, `offset 5m`, `@ start()`.
-    pub(super) fn followed(&mut self, mut part: Part) -> Result<Part, Mistake> {
+    pub(super) fn followed(&mut self, mut part: Operand) -> Result<Operand, ParseError> {
         let (mut is_moved, mut is_fixed) = (false, false);
         loop {
             let next = self.peek();
@@ -155,23 +159,23 @@ impl Reader<'_> {
             };
             if part.form == Form::Other {
                 let why = format!("`{word}` directly follows a series or its range");
-                return Err(mistake(at, why));
+                return Err(error(at, why));
             }
             if std::mem::replace(is_set, true) {
-                return Err(mistake(at, format!("`{word}` stands here twice")));
+                return Err(error(at, format!("`{word}` stands here twice")));
             }
             match word {
-                "@" => self.moment()?,
+                "@" => self.timestamp()?,
                 _ => self.offset()?,
             }
         }
     }
 
     /// `[5m]`, and `[1h:5m]` of a subquery.
-    fn range(&mut self, part: Part, is_shifted: bool) -> Result<Part, Mistake> {
+    fn range(&mut self, part: Operand, is_shifted: bool) -> Result<Operand, ParseError> {
         let open = self.at;
         if !self.text[open..].contains(']') {
-            return Err(mistake(open, "this bracket is never closed"));
+            return Err(error(open, "this bracket is never closed"));
         }
         self.at += 1;
         let span = self.some_time()?;
@@ -183,37 +187,37 @@ impl Reader<'_> {
             }
         }
         if self.peek() != Some(']') {
-            return Err(mistake(self.at, "`]` is missing after the duration"));
+            return Err(error(self.at, "`]` is missing after the duration"));
         }
         self.at += 1;
         match (self.selectors.last_mut(), is_subquery) {
-            (_, true) if part.kind != Kind::Series => {
-                let given = part.kind.said();
-                let why = format!("a subquery needs series, not a {given}");
-                return Err(mistake(part.at, why));
+            (_, true) if part.kind != Kind::InstantVector => {
+                let actual_kind = part.kind.label();
+                let why = format!("a subquery needs series, not a {actual_kind}");
+                return Err(error(part.at, why));
             }
             (_, true) => {}
             (_, false) if part.form == Form::Selector && is_shifted => {
                 let why = "the range `[…]` comes before `offset` and `@`";
-                return Err(mistake(open, why));
+                return Err(error(open, why));
             }
             (Some(selector), false) if part.form == Form::Selector => selector.range = Some(span),
-            (_, false) => return Err(mistake(open, "a result has no samples; write `[5m:1m]`")),
+            (_, false) => return Err(error(open, "a result has no samples; write `[5m:1m]`")),
         }
-        Ok(Part {
+        Ok(Operand {
             at: part.at,
-            kind: Kind::Span,
+            kind: Kind::RangeVector,
             form: Form::Ranged,
         })
     }
 
     /// A duration in which some time passes.
-    fn some_time(&mut self) -> Result<Duration, Mistake> {
+    fn some_time(&mut self) -> Result<Duration, ParseError> {
         self.blank();
         let at = self.at;
         let seconds = self.seconds("a duration")?;
         if seconds == 0.0 {
-            return Err(mistake(
+            return Err(error(
                 at,
                 "no time passes here; write a duration such as `5m`",
             ));
@@ -221,7 +225,7 @@ impl Reader<'_> {
         Ok(Duration::millis((seconds * 1000.0).max(1.0) as u64))
     }
 
-    fn offset(&mut self) -> Result<(), Mistake> {
+    fn offset(&mut self) -> Result<(), ParseError> {
         if matches!(self.peek(), Some('+' | '-')) {
             self.at += 1;
             self.blank();
@@ -230,13 +234,13 @@ impl Reader<'_> {
     }
 
     /// The moment behind `@`.
-    fn moment(&mut self) -> Result<(), Mistake> {
+    fn timestamp(&mut self) -> Result<(), ParseError> {
         let why = "`@` is followed by a Unix timestamp, `start()` or `end()`";
         for word in ["start", "end"] {
             if self.next_is(word) {
                 self.open(word)?;
                 if self.peek() != Some(')') {
-                    return Err(mistake(self.at, why));
+                    return Err(error(self.at, why));
                 }
                 self.at += 1;
                 return Ok(());
@@ -247,21 +251,21 @@ impl Reader<'_> {
         }
         match self.peek() {
             Some('0'..='9' | '.') => self.seconds("a number").map(|_| ()),
-            None => Err(mistake(self.at, "something is missing at the end")),
-            Some(_) => Err(mistake(self.at, why)),
+            None => Err(error(self.at, "something is missing at the end")),
+            Some(_) => Err(error(self.at, why)),
         }
     }
 }
 
 impl Matcher {
     /// Whether series without the label fulfil it.
-    fn takes_nothing(&self) -> bool {
+    fn matches_empty(&self) -> bool {
         let matches = || pattern::read(&self.value).unwrap_or(true);
         match self.compares {
-            Compare::Equal => self.value.is_empty(),
-            Compare::Unequal => !self.value.is_empty(),
-            Compare::Matches => matches(),
-            Compare::MatchesNot => !matches(),
+            MatchOp::Equal => self.value.is_empty(),
+            MatchOp::Unequal => !self.value.is_empty(),
+            MatchOp::Matches => matches(),
+            MatchOp::MatchesNot => !matches(),
         }
     }
 }

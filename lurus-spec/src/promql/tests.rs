@@ -1,7 +1,7 @@
 //! Tests of what an expression asks for. Of each that is read or refused here, `promtool check rules` says the same.
 
-use super::keywords::{FUNCTIONS, Last};
-use super::{Compare, calls, duration, read};
+use super::keywords::{FUNCTIONS, LastArgument};
+use super::{MatchOp, calls, duration, read};
 use crate::literal::Duration;
 
 #[track_caller]
@@ -13,9 +13,9 @@ fn names(expression: &str) -> Vec<String> {
 
 #[track_caller]
 fn refused(expression: &str, at: usize, why: &str) {
-    let mistake = read(expression).expect_err(expression);
-    assert_eq!(mistake.at, at, "{expression}: {}", mistake.why);
-    assert!(mistake.why.contains(why), "{expression}: {}", mistake.why);
+    let error = read(expression).expect_err(expression);
+    assert_eq!(error.at, at, "{expression}: {}", error.reason);
+    assert!(error.reason.contains(why), "{expression}: {}", error.reason);
 }
 
 #[test]
@@ -60,7 +60,7 @@ fn parts_have_their_places() {
     let [first, second] = &selector.matchers[..] else {
         panic!("two matchers")
     };
-    assert_eq!((first.at, first.compares), (7, Compare::Equal));
+    assert_eq!((first.at, first.compares), (7, MatchOp::Equal));
     assert_eq!((second.at, second.value.as_str()), (14, "d\"e"));
 }
 
@@ -155,9 +155,12 @@ fn operators_are_held_to_what_they_take() {
     for right in ["-2 ^ 2 > bool 1", "2 ^ 3 ^ up", "1 + 1 > bool 1 == up"] {
         assert!(read(right).is_ok(), "{right}");
     }
-    assert_eq!(read("-2 ^ 2").unwrap().gives, super::Kind::Number);
-    assert_eq!(read("up > 2 ^ 2").unwrap().gives, super::Kind::Series);
-    assert_eq!(read("up[5m]").unwrap().gives, super::Kind::Span);
+    assert_eq!(read("-2 ^ 2").unwrap().value_type, super::Kind::Scalar);
+    assert_eq!(
+        read("up > 2 ^ 2").unwrap().value_type,
+        super::Kind::InstantVector
+    );
+    assert_eq!(read("up[5m]").unwrap().value_type, super::Kind::RangeVector);
 }
 
 #[test]
@@ -289,8 +292,8 @@ fn parts_that_came_or_went_are_told() {
 fn no_text_makes_it_panic() {
     use proptest::prelude::*;
     proptest!(|(text in "([a-z(){}\\[\\]\"'`=~!<>+:,.@# \\\\0-9\u{e9}\u{1F600}\n]|=~`|x\\{a){0,40}")| {
-        if let Err(mistake) = read(&text) {
-            prop_assert!(text.is_char_boundary(mistake.at));
+        if let Err(error) = read(&text) {
+            prop_assert!(text.is_char_boundary(error.at));
         }
     });
 }
@@ -300,8 +303,8 @@ fn spans_of_time_are_added() {
     assert_eq!(duration("1h30m", 0).unwrap(), Duration::secs(5400));
     assert_eq!(duration("1w", 0).unwrap(), Duration::secs(604_800));
     assert_eq!(duration("500ms", 0).unwrap(), Duration::millis(500));
-    for wrong in ["", "5", "m", "5x", "-5m", "1.5h", "5m1h", "5m5m", "300y"] {
-        assert_eq!(duration(wrong, 7).unwrap_err().at, 7, "{wrong}");
+    for invalid in ["", "5", "m", "5x", "-5m", "1.5h", "5m1h", "5m5m", "300y"] {
+        assert_eq!(duration(invalid, 7).unwrap_err().at, 7, "{invalid}");
     }
 }
 
@@ -310,7 +313,8 @@ fn every_function_is_found() {
     assert!(FUNCTIONS.is_sorted_by_key(|function| function.name));
     for (call, function) in calls().zip(FUNCTIONS) {
         assert!(read(&call).is_ok(), "{call}");
-        let is_needed = matches!(function.last, Last::Needed) && !function.takes.is_empty();
+        let is_needed =
+            matches!(function.last, LastArgument::Required) && !function.parameters.is_empty();
         let cut = call
             .rfind(", ")
             .or_else(|| call.rfind('(').map(|at| at + 1));

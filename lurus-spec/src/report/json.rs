@@ -223,7 +223,7 @@ mod tests {
             .help("place it elsewhere");
         let message = &parsed(finding)["message"];
         let children = message["children"].as_array().unwrap();
-        let shown: Vec<_> = children
+        let display: Vec<_> = children
             .iter()
             .map(|child| {
                 format!(
@@ -234,7 +234,7 @@ mod tests {
             })
             .collect();
         assert_eq!(
-            shown,
+            display,
             [
                 "note: of 3 hosts",
                 "help: place it elsewhere",
@@ -266,17 +266,17 @@ mod tests {
         assert_eq!(message["code"], Value::Null);
         assert_eq!(message["spans"][0]["is_primary"], true);
         assert_eq!(message["spans"][1]["is_primary"], false);
-        let gone = &message["spans"][0];
-        assert_eq!(gone["file_name"], "src/gone.rs");
+        let removed = &message["spans"][0];
+        assert_eq!(removed["file_name"], "src/gone.rs");
         assert_eq!(
             (
-                &gone["line_start"],
-                &gone["column_start"],
-                &gone["column_end"]
+                &removed["line_start"],
+                &removed["column_start"],
+                &removed["column_end"]
             ),
             (&json!(7), &json!(9), &json!(10))
         );
-        assert_eq!(gone["text"], json!([]));
+        assert_eq!(removed["text"], json!([]));
     }
 
     #[test]

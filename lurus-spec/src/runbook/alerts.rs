@@ -10,8 +10,8 @@ use crate::markdown::{Block, Markdown};
 use crate::plan::{Procedure, ProcedureKind};
 use crate::product::prometheus::federation_rules;
 use crate::runbook::blocks::{chapter, sentence};
-use crate::runbook::pages::{Page, Sheet};
-use crate::runbook::{Facts, Part};
+use crate::runbook::pages::{Page, PageContext};
+use crate::runbook::{Facts, TargetPages};
 
 /// What the runbook says about an alert.
 struct Entry {
@@ -50,14 +50,14 @@ impl Alerts {
     }
 
     /// Removes the alerts that link to a procedure, and returns their list.
-    pub(super) fn take(&mut self, sheet: &Sheet<'_>, anchor: &str) -> Option<Block> {
+    pub(super) fn take(&mut self, sheet: &PageContext<'_>, anchor: &str) -> Option<Block> {
         let entries = self.0.remove(anchor)?;
         let items = entries.iter().map(|entry| entry.line(sheet));
         Some(Block::List(items.collect()))
     }
 
     /// Sections for the alerts that have no procedure on this page.
-    pub(super) fn into_sections(self, sheet: &Sheet<'_>) -> Vec<Block> {
+    pub(super) fn into_sections(self, sheet: &PageContext<'_>) -> Vec<Block> {
         let mut blocks = Vec::new();
         for (anchor, entries) in self.0 {
             let names = Vec::from_iter(entries.iter().map(|entry| entry.name.as_str()));
@@ -72,10 +72,10 @@ impl Alerts {
 }
 
 impl Entry {
-    fn line(&self, sheet: &Sheet<'_>) -> Markdown {
+    fn line(&self, sheet: &PageContext<'_>) -> Markdown {
         let (name, summary) = (Markdown::code(&self.name), Markdown::text(&self.summary));
         let (alert, colon) = (sheet.phrases.alert, sheet.phrases.colon);
-        Markdown::written(format!(
+        Markdown::raw(format!(
             "{alert} {name} ({}){colon}{summary}",
             self.severity
         ))
@@ -83,7 +83,11 @@ impl Entry {
 }
 
 /// Every alert with a link to its section. `Prometheus::runbooks` links to these anchors in a copy of the front page.
-pub(super) fn index(sheet: &Sheet<'_>, part: &Part<'_>, components: &[&Name]) -> Vec<Block> {
+pub(super) fn index(
+    sheet: &PageContext<'_>,
+    part: &TargetPages<'_>,
+    components: &[&Name],
+) -> Vec<Block> {
     let phrases = sheet.phrases;
     let mut items = Vec::new();
     for &component in components {
@@ -91,19 +95,19 @@ pub(super) fn index(sheet: &Sheet<'_>, part: &Part<'_>, components: &[&Name]) ->
         let kinds = ProcedureKind::ALL.into_iter();
         let titles: BTreeMap<String, &str> = kinds
             .flat_map(|kind| part.procedures(component, kind))
-            .map(|(_, one)| (Procedure::anchor(&one.id), phrases.say(&one.title)))
+            .map(|(_, one)| (Procedure::anchor(&one.id), phrases.localize(&one.title)))
             .collect();
         for (section, entries) in Alerts::of(sheet.facts, component).0 {
             for Entry { name, summary, .. } in entries {
                 let title = titles.get(&section);
-                let title = title.map_or_else(|| Markdown::text(summary), Markdown::written);
+                let title = title.map_or_else(|| Markdown::text(summary), Markdown::raw);
                 // Components that share an alert repeat its anchor, so that no line depends on another.
-                items.push(Markdown::written(format!(
+                items.push(Markdown::raw(format!(
                     "{}{} ({component}){}{}",
                     Markdown::anchor(name.to_lowercase()),
                     Markdown::code(&name),
                     phrases.colon,
-                    title.link(sheet.place(page, &section))
+                    title.link(sheet.anchor_url(page, &section))
                 )));
             }
         }
@@ -113,8 +117,8 @@ pub(super) fn index(sheet: &Sheet<'_>, part: &Part<'_>, components: &[&Name]) ->
     }
     let mut blocks = vec![chapter("alerts", phrases.alerts), Block::List(items)];
     let mut declared = sheet.facts.checked.declarations.values();
-    if declared.any(|declared| !declared.written_rules.is_empty()) {
-        blocks.push(sentence(phrases.own_alerts));
+    if declared.any(|declared| !declared.custom_rules.is_empty()) {
+        blocks.push(sentence(phrases.custom_alerts));
     }
     blocks
 }

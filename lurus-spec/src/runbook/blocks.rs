@@ -12,7 +12,7 @@ pub(super) fn names<T: Display>(phrases: &Phrases, names: &[T]) -> Markdown {
 
 /// A list item with names after its title. Each name has a line of the source, without a comma that the last one would lack.
 pub(super) fn item_with_names<T: Display>(title: &str, names: &[T]) -> Markdown {
-    let title = [Markdown::written(title.trim_end())].into_iter();
+    let title = [Markdown::raw(title.trim_end())].into_iter();
     Markdown::joined(title.chain(names.iter().map(Markdown::code)), "\n  ")
 }
 
@@ -31,5 +31,5 @@ pub(super) fn chapter(place: &str, text: &str) -> Block {
 }
 
 pub(super) fn sentence(text: impl Display) -> Block {
-    Block::Paragraph(Markdown::written(text))
+    Block::Paragraph(Markdown::raw(text))
 }

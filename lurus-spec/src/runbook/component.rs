@@ -9,12 +9,12 @@ use crate::localization::Words;
 use crate::markdown::{Block, Markdown};
 use crate::model::TargetFeature;
 use crate::plan::{
-    Act, Index, Instruction, Kind, Member, Plan, Procedure, ProcedureKind, Workload,
+    Index, Instruction, Kind, Member, MemberAction, Plan, Procedure, ProcedureKind, Workload,
 };
 use crate::runbook::alerts::Alerts;
-use crate::runbook::pages::{Page, Sheet, anchor, dependents_of};
+use crate::runbook::pages::{Page, PageContext, anchor, dependents_of};
 use crate::runbook::phrases::Phrases;
-use crate::runbook::{Part, SEPARATOR};
+use crate::runbook::{SEPARATOR, TargetPages};
 use crate::targets::Target;
 
 /// The commands of each step, by component, procedure and step. A step that this target cannot do has none.
@@ -36,8 +36,8 @@ pub(super) fn commands<'a>(target: &dyn Target, plan: &'a Plan) -> Commands<'a> 
         });
         for (number, procedure) in told {
             for (step, instruction) in procedure.steps.iter().enumerate() {
-                let acts = instruction.acts.iter().map(|(member, act)| {
-                    let member = index.placed(member);
+                let acts = instruction.actions.iter().map(|(member, act)| {
+                    let member = index.find_member(member);
                     (
                         member.expect("a procedure names only members of the plan"),
                         act,
@@ -46,11 +46,16 @@ pub(super) fn commands<'a>(target: &dyn Target, plan: &'a Plan) -> Commands<'a> 
                 let acts: Vec<_> = acts.collect();
                 // Each client of a store is stopped and started on lines of its own.
                 let runs = acts.chunk_by(|(one, _), (other, act)| {
-                    !matches!(act, Act::Stop | Act::Start | Act::Pause | Act::Resume)
-                        || owners.get(&one.name) == owners.get(&other.name)
+                    !matches!(
+                        act,
+                        MemberAction::Stop
+                            | MemberAction::Start
+                            | MemberAction::Pause
+                            | MemberAction::Resume
+                    ) || owners.get(&one.name) == owners.get(&other.name)
                 });
                 let mut typed = Vec::from_iter(runs.flat_map(|run| target.commands(plan, run)));
-                if !typed.is_empty() && acts.iter().all(|(_, act)| **act == Act::Logs) {
+                if !typed.is_empty() && acts.iter().all(|(_, act)| **act == MemberAction::Logs) {
                     typed = vec![logs(target, plan, &acts)];
                 }
                 if !typed.is_empty() {
@@ -63,17 +68,21 @@ pub(super) fn commands<'a>(target: &dyn Target, plan: &'a Plan) -> Commands<'a> 
 }
 
 /// The one command that prints the logs of these members.
-fn logs(target: &dyn Target, plan: &Plan, acts: &[(&Member, &Act)]) -> String {
+fn logs(target: &dyn Target, plan: &Plan, acts: &[(&Member, &MemberAction)]) -> String {
     let names: Vec<&str> = acts.iter().map(|(one, _)| one.name.as_str()).collect();
     let (folder, names, on) = (&plan.folder, names.join(" "), target.name());
     format!("cargo xtask logs {folder} {names} --on {on}")
 }
 
-pub(super) fn page(sheet: &Sheet<'_>, part: &Part<'_>, component: &Name) -> Vec<Block> {
+pub(super) fn page(
+    sheet: &PageContext<'_>,
+    part: &TargetPages<'_>,
+    component: &Name,
+) -> Vec<Block> {
     let phrases = sheet.phrases;
     let target = part.target.name();
     let mut blocks = sheet.head(component.as_str());
-    let front = (phrases.front)(part.plan.folder.as_str(), target);
+    let front = (phrases.front_page_title)(part.plan.folder.as_str(), target);
     let mut links = vec![Markdown::text(front).link(sheet.to(Page::Front(target)))];
     links.extend(sheet.other_language());
     for kind in ProcedureKind::ALL {
@@ -83,7 +92,7 @@ pub(super) fn page(sheet: &Sheet<'_>, part: &Part<'_>, component: &Name) -> Vec<
         let kept =
             kept.filter(|row| kind == ProcedureKind::Recovery && row.component == *component);
         let mut kept = kept.map(|row| Page::Component(target, &row.backups));
-        let place = own.or_else(|| Some(sheet.place(kept.next()?, anchor(kind))));
+        let place = own.or_else(|| Some(sheet.anchor_url(kept.next()?, anchor(kind))));
         links.extend(place.map(|place| Markdown::text((phrases.kind)(kind)).link(place)));
     }
     if let Some(last) = blocks.last_mut() {
@@ -99,13 +108,13 @@ pub(super) fn page(sheet: &Sheet<'_>, part: &Part<'_>, component: &Name) -> Vec<
         for (index, (number, procedure)) in part.procedures(component, kind).enumerate() {
             let place = Procedure::anchor(&procedure.id);
             let first = (index == 0).then(|| Markdown::anchor(kind.as_str()));
-            let title = Markdown::written(format!(
+            let title = Markdown::raw(format!(
                 "{}{}{}{}{}",
                 first.unwrap_or_default(),
                 Markdown::anchor(&place),
                 (phrases.kind)(kind),
                 phrases.colon,
-                phrases.say(&procedure.title)
+                phrases.localize(&procedure.title)
             ));
             blocks.push(Block::Heading(2, title));
             blocks.extend(alerts.take(sheet, &place));
@@ -117,7 +126,7 @@ pub(super) fn page(sheet: &Sheet<'_>, part: &Part<'_>, component: &Name) -> Vec<
 }
 
 /// What runs where, and what stops with it.
-fn about(sheet: &Sheet<'_>, part: &Part<'_>, component: &Name) -> Vec<Markdown> {
+fn about(sheet: &PageContext<'_>, part: &TargetPages<'_>, component: &Name) -> Vec<Markdown> {
     let phrases = sheet.phrases;
     let workloads = part.plan.workloads.iter();
     let workloads = workloads.filter(|workload| &workload.component == component);
@@ -147,13 +156,13 @@ fn about(sheet: &Sheet<'_>, part: &Part<'_>, component: &Name) -> Vec<Markdown> 
     let secrets: Vec<Markdown> = secrets
         .map(|secret| {
             let variable = Markdown::code(secret.name.env_name());
-            let purpose = Markdown::text(phrases.say(&secret.purpose));
-            Markdown::written(format!("{variable} ({purpose})"))
+            let purpose = Markdown::text(phrases.localize(&secret.purpose));
+            Markdown::raw(format!("{variable} ({purpose})"))
         })
         .collect();
     if !secrets.is_empty() {
         let secrets = Markdown::joined(secrets, phrases.semicolon);
-        about.push(Markdown::written(format!(
+        about.push(Markdown::raw(format!(
             "{}{}{secrets}",
             phrases.secrets, phrases.colon
         )));
@@ -161,15 +170,15 @@ fn about(sheet: &Sheet<'_>, part: &Part<'_>, component: &Name) -> Vec<Markdown> 
     let mut rows = sheet.facts.survival.iter();
     let row = rows.find(|row| row.component == *component);
     if row.is_some_and(|row| !row.needed_by.is_empty()) {
-        let list = sheet.place(Page::Layout, &dependents_of(component));
-        about.push(Markdown::written((phrases.stops_too)(&list)));
+        let list = sheet.anchor_url(Page::Layout, &dependents_of(component));
+        about.push(Markdown::raw((phrases.also_stops)(&list)));
     }
     about
 }
 
 /// The members of a workload, each with its host, its address and its ports.
-fn runs(phrases: &Phrases, part: &Part<'_>, workload: &Workload) -> Markdown {
-    let summary = phrases.say(&workload.summary);
+fn runs(phrases: &Phrases, part: &TargetPages<'_>, workload: &Workload) -> Markdown {
+    let summary = phrases.localize(&workload.summary);
     let what = match workload.kind {
         Kind::Service => (phrases.service)(workload.members.len(), summary),
         Kind::Task { .. } | Kind::Scheduled(_) => (phrases.task)(summary),
@@ -198,24 +207,28 @@ fn runs(phrases: &Phrases, part: &Part<'_>, workload: &Workload) -> Markdown {
         }
     });
     let members: Vec<String> = members.collect();
-    let mut says = vec![Markdown::text(members.join(phrases.comma))];
+    let mut description = vec![Markdown::text(members.join(phrases.comma))];
     if shared && !first.is_empty() {
-        says.push(Markdown::text(first.join(phrases.comma)));
+        description.push(Markdown::text(first.join(phrases.comma)));
     }
     // A task has an image of its component.
     if workload.kind == Kind::Service {
         // The tags are in `settings.txt`. On these adjacent lines, two updates would conflict.
-        says.push(Markdown::code(workload.image.repository()));
+        description.push(Markdown::code(workload.image.repository()));
     }
-    let says = Markdown::joined(says, phrases.semicolon);
-    Markdown::written(format!("{}{}{says}", Markdown::text(what), phrases.colon))
+    let description = Markdown::joined(description, phrases.semicolon);
+    Markdown::raw(format!(
+        "{}{}{description}",
+        Markdown::text(what),
+        phrases.colon
+    ))
 }
 
 /// A step as it is typed, by which its repetitions are known.
-type Typed<'a> = (&'a Words, &'a [String], Option<&'a str>);
+type StepKey<'a> = (&'a Words, &'a [String], Option<&'a str>);
 
 /// The steps of the checks, which stand at the top of the page.
-fn checks<'a>(part: &'a Part<'_>, component: &'a Name) -> Vec<Typed<'a>> {
+fn checks<'a>(part: &'a TargetPages<'_>, component: &'a Name) -> Vec<StepKey<'a>> {
     let checks = part.procedures(component, ProcedureKind::Check);
     let steps = checks.flat_map(|(number, procedure)| {
         let steps = procedure.steps.iter().enumerate();
@@ -229,13 +242,13 @@ fn checks<'a>(part: &'a Part<'_>, component: &'a Name) -> Vec<Typed<'a>> {
 
 /// What a procedure says, and its steps.
 fn steps(
-    sheet: &Sheet<'_>,
-    part: &Part<'_>,
+    sheet: &PageContext<'_>,
+    part: &TargetPages<'_>,
     (component, number): (&Name, usize),
     procedure: &Procedure,
-    checks: &[Typed<'_>],
+    checks: &[StepKey<'_>],
 ) -> Vec<Block> {
-    let explains = sheet.led(sheet.phrases.say(&procedure.explains));
+    let explains = sheet.resolve_links(sheet.phrases.localize(&procedure.explains));
     let steps = procedure.steps.iter().enumerate();
     let steps: Vec<Vec<Block>> = steps
         .filter_map(|(step, instruction)| {
@@ -254,7 +267,7 @@ fn steps(
             let checked = typed_again.and_then(|typed| check(sheet, instruction, typed, checks));
             match checked {
                 Some(checked) => Some(vec![Block::Paragraph(checked)]),
-                None => written(sheet, part, instruction, typed),
+                None => render_step(sheet, part, instruction, typed),
             }
         })
         .collect();
@@ -262,7 +275,7 @@ fn steps(
     if is_about_a_loss(procedure) && !steps.is_empty() {
         let (folder, on) = (&part.plan.folder, part.target.name());
         blocks.push(Block::Together(vec![
-            Block::Paragraph(Markdown::written(sheet.phrases.which_is_lost)),
+            Block::Paragraph(Markdown::raw(sheet.phrases.which_is_lost)),
             Block::Commands(format!("cargo xtask status {folder} --on {on}")),
         ]));
     }
@@ -289,7 +302,7 @@ fn is_about_a_loss(procedure: &Procedure) -> bool {
 }
 
 /// The commands that run a procedure.
-fn usages(part: &Part<'_>, component: &Name, procedure: &Procedure) -> Vec<String> {
+fn usages(part: &TargetPages<'_>, component: &Name, procedure: &Procedure) -> Vec<String> {
     let all = part.plan.automations();
     let own = all.filter(|(of, own)| *of == component && own.procedure == procedure.id);
     let lines = own.filter_map(|(_, own)| own.usage(part.plan.folder.as_str()));
@@ -299,21 +312,25 @@ fn usages(part: &Part<'_>, component: &Name, procedure: &Procedure) -> Vec<Strin
 
 /// The words of a step that is a check at the top of the page, with a link to it.
 fn check(
-    sheet: &Sheet<'_>,
+    sheet: &PageContext<'_>,
     instruction: &Instruction,
     typed: &[String],
-    checks: &[Typed<'_>],
+    checks: &[StepKey<'_>],
 ) -> Option<Markdown> {
     let mut checks = checks.iter();
     let expect = instruction.expect.as_deref();
-    checks.find(|(says, known, printed)| {
-        **says == instruction.says && *known == typed && (expect.is_none() || expect == *printed)
+    checks.find(|(description, known, printed)| {
+        **description == instruction.says
+            && *known == typed
+            && (expect.is_none() || expect == *printed)
     })?;
-    let says = sheet.phrases.ended(sheet.phrases.say(&instruction.says));
-    let (first, rest) = says.split_at(first_sentence(&says, sheet.phrases.stop));
+    let description = sheet
+        .phrases
+        .ended(sheet.phrases.localize(&instruction.says));
+    let (first, rest) = description.split_at(first_sentence(&description, sheet.phrases.stop));
     let place = format!("#{}", anchor(ProcedureKind::Check));
-    let first = Markdown::written(first).link(place);
-    Some(Markdown::written(format!("{first}{rest}")))
+    let first = Markdown::raw(first).link(place);
+    Some(Markdown::raw(format!("{first}{rest}")))
 }
 
 /// Where the first sentence ends. An address or a name in code may have the same character.
@@ -328,57 +345,65 @@ fn first_sentence(text: &str, stop: &str) -> usize {
 }
 
 /// A step with its commands and what they print; `None` if this target cannot do it.
-fn written(
-    sheet: &Sheet<'_>,
-    part: &Part<'_>,
+fn render_step(
+    sheet: &PageContext<'_>,
+    part: &TargetPages<'_>,
     instruction: &Instruction,
     typed: Option<&Vec<String>>,
 ) -> Option<Vec<Block>> {
     let phrases = sheet.phrases;
-    let says = phrases.say(&instruction.says);
+    let description = phrases.localize(&instruction.says);
     let Some(typed) = typed else {
-        return match instruction.acts.is_empty() {
-            true => Some(vec![Block::Paragraph(sheet.led(says))]),
+        return match instruction.actions.is_empty() {
+            true => Some(vec![Block::Paragraph(sheet.resolve_links(description))]),
             false => pages(phrases, part, instruction),
         };
     };
     let typed = Block::Commands(typed.join("\n"));
     let expect = instruction.expect.as_deref();
-    let Some(printed) = expect.map(|expect| Printed::of(expect, instruction.acts.len())) else {
-        return Some(vec![Block::Paragraph(sheet.led(says)), typed]);
+    let Some(printed) = expect.map(|expect| StepOutput::of(expect, instruction.actions.len()))
+    else {
+        return Some(vec![
+            Block::Paragraph(sheet.resolve_links(description)),
+            typed,
+        ]);
     };
-    Some(match printed.in_words(phrases) {
+    Some(match printed.inline_text(phrases) {
         // Few words stand before the command, where people read what it does.
         Some(words) => {
-            let says = format!("{}{words}", phrases.ended(says));
-            vec![Block::Paragraph(sheet.led(&says)), typed]
+            let description = format!("{}{words}", phrases.ended(description));
+            vec![Block::Paragraph(sheet.resolve_links(&description)), typed]
         }
         None => vec![
-            Block::Paragraph(sheet.led(says)),
+            Block::Paragraph(sheet.resolve_links(description)),
             typed,
-            Block::Paragraph(Markdown::written(phrases.prints[printed.how()])),
+            Block::Paragraph(Markdown::raw(phrases.prints[printed.phrase_index()])),
             Block::Output(printed.lines.join("\n")),
         ],
     })
 }
 
 /// On a single engine, the ports of members are on the operator's own machine already.
-fn pages(phrases: &Phrases, part: &Part<'_>, instruction: &Instruction) -> Option<Vec<Block>> {
-    let [(member, Act::Visit(port))] = instruction.acts.as_slice() else {
+fn pages(
+    phrases: &Phrases,
+    part: &TargetPages<'_>,
+    instruction: &Instruction,
+) -> Option<Vec<Block>> {
+    let [(member, MemberAction::Visit(port))] = instruction.actions.as_slice() else {
         return None;
     };
     let (_, member) = part.plan.member(member)?;
     let address = format!("http://127.0.0.1:{}", member.port(port)?);
     // Other ports need no words: they are on this machine, too.
-    if !phrases.say(&instruction.says).contains(&address) {
+    if !phrases.localize(&instruction.says).contains(&address) {
         return None;
     }
-    let says = Markdown::written((phrases.pages_at)(&address));
-    Some(vec![Block::Paragraph(says)])
+    let description = Markdown::raw((phrases.pages_at)(&address));
+    Some(vec![Block::Paragraph(description)])
 }
 
 /// What the commands of a step print.
-pub(super) struct Printed<'a> {
+pub(super) struct StepOutput<'a> {
     /// The lines that matter.
     pub(super) lines: Vec<&'a str>,
     /// Whether each of several commands prints them.
@@ -387,7 +412,7 @@ pub(super) struct Printed<'a> {
     among: bool,
 }
 
-impl<'a> Printed<'a> {
+impl<'a> StepOutput<'a> {
     pub(super) fn of(expect: &'a str, commands: usize) -> Self {
         let all: Vec<&str> = expect.lines().collect();
         let of_each = all.len() / commands.max(1);
@@ -406,12 +431,12 @@ impl<'a> Printed<'a> {
     }
 
     /// Which phrase introduces the lines.
-    pub(super) fn how(&self) -> usize {
+    pub(super) fn phrase_index(&self) -> usize {
         usize::from(self.each) + 2 * usize::from(self.among)
     }
 
     /// In a sentence, if that is short enough to be read there.
-    pub(super) fn in_words(&self, phrases: &Phrases) -> Option<String> {
+    pub(super) fn inline_text(&self, phrases: &Phrases) -> Option<String> {
         const SHORT: usize = 110;
         let [first, others @ ..] = &self.lines[..] else {
             return Some(phrases.prints_nothing.to_owned());
@@ -434,7 +459,7 @@ impl<'a> Printed<'a> {
                 true => (phrases.times)(&words, self.lines.len()),
                 false => words,
             };
-            (phrases.prints_words[self.how()])(&words)
+            (phrases.prints_inline[self.phrase_index()])(&words)
         })
     }
 }

@@ -3,32 +3,32 @@
 //! Forges lay it out, so it has no coordinates that a new component would move.
 
 use crate::markdown::{Block, Markdown};
-use crate::runbook::picture::{MOST_COMPONENTS, Topology};
+use crate::runbook::picture::{MAX_COMPONENTS, Topology};
 
 /// `None` if there is nothing to draw, or too much to read.
 pub(super) fn diagram(topology: &Topology) -> Option<Block> {
     let components = &topology.components;
-    if components.is_empty() || components.len() > MOST_COMPONENTS {
+    if components.is_empty() || components.len() > MAX_COMPONENTS {
         return None;
     }
     let mut text = "```mermaid\nflowchart TD\n".to_owned();
     for (index, component) in components.iter().enumerate() {
         let (name, kind) = (&component.name, escaped(&component.kind));
-        let own = id("c", name);
+        let node_id = id("c", name);
         let caption = match component.members {
             0 => kind,
             members => format!("{kind} × {members}"),
         };
-        text += &format!("  {own}[\"{name}<br/>{caption}\"]\n");
+        text += &format!("  {node_id}[\"{name}<br/>{caption}\"]\n");
         for (range, port) in &component.open {
             let outside = id("outside", range);
-            text += &format!("  {outside}([\"{range}\"]) -->|{port}| {own}\n");
+            text += &format!("  {outside}([\"{range}\"]) -->|{port}| {node_id}\n");
         }
         for (_, to) in topology.flows.iter().filter(|(from, _)| *from == index) {
-            text += &format!("  {own} --> {}\n", id("c", &components[*to].name));
+            text += &format!("  {node_id} --> {}\n", id("c", &components[*to].name));
         }
     }
-    Some(Block::Paragraph(Markdown::written(text + "```")))
+    Some(Block::Paragraph(Markdown::raw(text + "```")))
 }
 
 /// Punctuation, and words such as `end`, mean something to Mermaid.

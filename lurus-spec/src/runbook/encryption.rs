@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::check::plaintext::{Kind, plain};
+use crate::check::plaintext::{Kind, plaintext_connections};
 use crate::markdown::{Block, Markdown};
 use crate::runbook::Facts;
 use crate::runbook::blocks::{head, heading, sentence};
@@ -16,7 +16,7 @@ pub(super) fn encryption(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
         return Vec::new();
     }
     let states = stores.iter().map(|(name, store)| {
-        let means = phrases.encryption_means[store.state as usize];
+        let means = phrases.encryption_states[store.state as usize];
         vec![
             Markdown::text(name),
             Markdown::code(store.state.as_str()),
@@ -28,18 +28,20 @@ pub(super) fn encryption(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
         Block::Table(head(phrases.encryption_head), states.collect()),
     ];
     let mut rows = BTreeSet::new();
-    for (network, connections) in plain(&facts.checked.declarations, &facts.checked.site) {
-        for said in connections {
-            rows.insert((network, said.kind, said.from, said.to));
+    for (network, connections) in
+        plaintext_connections(&facts.checked.declarations, &facts.checked.site)
+    {
+        for connection in connections {
+            rows.insert((network, connection.kind, connection.from, connection.to));
         }
     }
     let rows = rows.iter().map(|(network, kind, from, to)| {
-        let [passwords, requests, peers, metrics] = phrases.plain_kinds;
+        let [passwords, requests, peers, metrics] = phrases.plaintext_kinds;
         let what = match kind {
-            Kind::LogsIn => passwords,
-            Kind::Asks => requests,
-            Kind::Agrees => peers,
-            Kind::Scrapes => metrics,
+            Kind::Login => passwords,
+            Kind::Query => requests,
+            Kind::Consensus => peers,
+            Kind::Scrape => metrics,
         };
         vec![
             Markdown::text(network.name()),
@@ -49,10 +51,10 @@ pub(super) fn encryption(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
         ]
     });
     match rows.len() {
-        0 => blocks.push(sentence(phrases.nothing_plain)),
+        0 => blocks.push(sentence(phrases.no_plaintext)),
         _ => blocks.extend([
-            sentence(phrases.plain_says),
-            Block::Table(head(phrases.plain_head), rows.collect()),
+            sentence(phrases.plaintext_intro),
+            Block::Table(head(phrases.plaintext_header), rows.collect()),
         ]),
     }
     blocks

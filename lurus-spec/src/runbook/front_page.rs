@@ -6,15 +6,15 @@ use crate::literal::Name;
 use crate::markdown::{Block, Markdown};
 use crate::plan::{Procedure, ProcedureKind};
 use crate::runbook::blocks::{chapter, sentence};
-use crate::runbook::pages::{Page, Sheet, anchor};
-use crate::runbook::{Part, SEPARATOR, alerts};
+use crate::runbook::pages::{Page, PageContext, anchor};
+use crate::runbook::{SEPARATOR, TargetPages, alerts};
 
-pub(super) fn page(sheet: &Sheet<'_>, part: &Part<'_>) -> Vec<Block> {
+pub(super) fn page(sheet: &PageContext<'_>, part: &TargetPages<'_>) -> Vec<Block> {
     let (facts, phrases) = (sheet.facts, sheet.phrases);
     let target = part.target.name();
     let folder = &part.plan.folder;
-    let mut blocks = sheet.head(&(phrases.front)(folder.as_str(), target));
-    let planned = Markdown::text(phrases.planned).link(sheet.to(Page::Planned(target)));
+    let mut blocks = sheet.head(&(phrases.front_page_title)(folder.as_str(), target));
+    let planned = Markdown::text(phrases.planned).link(sheet.to(Page::Maintenance(target)));
     let layout = Markdown::text(phrases.layout).link(sheet.to(Page::Layout));
     if let Some(Block::Paragraph(links)) = blocks.last_mut() {
         let host = Markdown::text(phrases.host.title).link(sheet.to(Page::Host(target)));
@@ -26,13 +26,13 @@ pub(super) fn page(sheet: &Sheet<'_>, part: &Part<'_>) -> Vec<Block> {
     if part.target.is_production() {
         blocks.push(sentence(phrases.without_build));
     }
-    let wrong = chapter(anchor(ProcedureKind::Failure), phrases.wrong);
+    let wrong = chapter(anchor(ProcedureKind::Failure), phrases.failures);
     blocks.push(wrong);
     blocks.push(Block::Together(vec![
         Block::Paragraph(Markdown::joined(
             [
                 Markdown::anchor(anchor(ProcedureKind::Check)),
-                Markdown::written(phrases.status),
+                Markdown::raw(phrases.status),
             ],
             "",
         )),
@@ -47,18 +47,18 @@ pub(super) fn page(sheet: &Sheet<'_>, part: &Part<'_>) -> Vec<Block> {
         let name = Markdown::text(component).link(sheet.to(page));
         let symptoms = links(sheet, part, component, ProcedureKind::Failure);
         let symptoms = Markdown::joined(symptoms, SEPARATOR);
-        Markdown::written(format!("**{name}**: {symptoms}"))
+        Markdown::raw(format!("**{name}**: {symptoms}"))
     });
     let mut rows = Vec::from_iter(rows);
     if facts.checked.site.has_certificates() {
         let rotate = format!("cargo xtask secrets rotate {folder} --on {target}");
-        rows.push(Markdown::written((phrases.certificate_expired)(&rotate)));
+        rows.push(Markdown::raw((phrases.certificate_expired)(&rotate)));
     }
     blocks.push(Block::List(rows));
     if part.has(ProcedureKind::Recovery) {
         let (title, says) = phrases.recovery;
         blocks.push(chapter(anchor(ProcedureKind::Recovery), title));
-        blocks.push(Block::Paragraph(sheet.led(says)));
+        blocks.push(Block::Paragraph(sheet.resolve_links(says)));
         let all = components.iter();
         let all = all.flat_map(|component| links(sheet, part, component, ProcedureKind::Recovery));
         blocks.push(Block::Paragraph(Markdown::joined(all, SEPARATOR)));
@@ -69,16 +69,16 @@ pub(super) fn page(sheet: &Sheet<'_>, part: &Part<'_>) -> Vec<Block> {
 
 /// The procedures of a component, by their titles.
 fn links(
-    sheet: &Sheet<'_>,
-    part: &Part<'_>,
+    sheet: &PageContext<'_>,
+    part: &TargetPages<'_>,
     component: &Name,
     kind: ProcedureKind,
 ) -> Vec<Markdown> {
     let page = Page::Component(part.target.name(), component);
     let procedures = part.procedures(component, kind);
     let links = procedures.map(|(_, procedure)| {
-        let title = Markdown::written(sheet.phrases.say(&procedure.title));
-        title.link(sheet.place(page, &Procedure::anchor(&procedure.id)))
+        let title = Markdown::raw(sheet.phrases.localize(&procedure.title));
+        title.link(sheet.anchor_url(page, &Procedure::anchor(&procedure.id)))
     });
     links.collect()
 }

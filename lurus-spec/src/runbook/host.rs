@@ -5,14 +5,14 @@
 use crate::check::loss::outages;
 use crate::markdown::{Block, Markdown};
 use crate::runbook::blocks::{head, sentence};
-use crate::runbook::pages::{Page, Sheet};
-use crate::runbook::{Part, SEPARATOR};
+use crate::runbook::pages::{Page, PageContext};
+use crate::runbook::{SEPARATOR, TargetPages};
 
-pub(super) fn page(sheet: &Sheet<'_>, part: &Part<'_>) -> Vec<Block> {
+pub(super) fn page(sheet: &PageContext<'_>, part: &TargetPages<'_>) -> Vec<Block> {
     let (phrases, folder, target) = (sheet.phrases, &part.plan.folder, part.target.name());
     let texts = &phrases.host;
     let mut blocks = sheet.head(texts.title);
-    let front = (phrases.front)(folder.as_str(), target);
+    let front = (phrases.front_page_title)(folder.as_str(), target);
     let front = Markdown::text(front).link(sheet.to(Page::Front(target)));
     let links = [Some(front), sheet.other_language()].into_iter().flatten();
     if let Some(last) = blocks.last_mut() {
@@ -20,8 +20,8 @@ pub(super) fn page(sheet: &Sheet<'_>, part: &Part<'_>) -> Vec<Block> {
     }
     for (says, command, end) in [
         (texts.reboot, "reboot", ""),
-        (texts.take_out, "maintenance", ""),
-        (texts.put_back, "maintenance", " --end"),
+        (texts.drain, "maintenance", ""),
+        (texts.undrain, "maintenance", " --end"),
     ] {
         let typed = format!("cargo xtask {command} {folder} HOST --on {target}{end}");
         blocks.push(Block::Together(vec![

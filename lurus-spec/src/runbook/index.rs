@@ -9,10 +9,10 @@ use crate::plan::{Kind, ProcedureKind};
 use crate::runbook::SEPARATOR;
 use crate::runbook::blocks::{head, heading, names, sentence};
 use crate::runbook::diagram::diagram;
-use crate::runbook::pages::{CHANGE_SECRET, ORDER, Page, START, Sheet, anchor, chapter_page};
+use crate::runbook::pages::{CHANGE_SECRET, ORDER, Page, PageContext, START, anchor, chapter_page};
 use crate::runbook::topology::topology;
 
-pub(super) fn page(sheet: &Sheet<'_>) -> Vec<Block> {
+pub(super) fn page(sheet: &PageContext<'_>) -> Vec<Block> {
     let (facts, phrases) = (sheet.facts, sheet.phrases);
     let plan = facts.plan();
     let mut blocks = vec![
@@ -28,7 +28,7 @@ pub(super) fn page(sheet: &Sheet<'_>) -> Vec<Block> {
     blocks.push(chapters(sheet));
     blocks.push(sentence((phrases.layout_link)(&sheet.to(Page::Layout))));
     if let Some(diagram) = diagram(&topology(facts.checked, plan)) {
-        blocks.extend([sentence(phrases.diagram_says), diagram]);
+        blocks.extend([sentence(phrases.diagram_intro), diagram]);
     }
     blocks.push(sentence((phrases.picture)(plan.folder.as_str())));
     blocks.extend(connect(sheet));
@@ -38,23 +38,24 @@ pub(super) fn page(sheet: &Sheet<'_>) -> Vec<Block> {
     blocks
 }
 
-fn start_files(sheet: &Sheet<'_>) -> Block {
+fn start_files(sheet: &PageContext<'_>) -> Block {
     let links = sheet.facts.parts.iter().filter_map(|part| {
         let file = part.target.start_file(part.plan)?;
         let path = format!("{}/{file}", part.target.name());
         Some(Markdown::code(&path).link(path))
     });
-    let says = Markdown::written(sheet.phrases.start_files);
+    let description = Markdown::raw(sheet.phrases.start_files);
     let links = Markdown::joined(links, SEPARATOR);
-    Block::Paragraph(Markdown::joined([says, links], " "))
+    Block::Paragraph(Markdown::joined([description, links], " "))
 }
 
 /// Links to what the first member of a component reads: the programs' own files, or else its folder.
-fn configuration(sheet: &Sheet<'_>, component: &Name) -> Option<Markdown> {
+fn configuration(sheet: &PageContext<'_>, component: &Name) -> Option<Markdown> {
     sheet.facts.parts.iter().find_map(|part| {
         let mut workloads = part.plan.workloads.iter();
-        let workload =
-            workloads.find(|own| &own.component == component && own.kind == Kind::Service)?;
+        let workload = workloads.find(|other_workload| {
+            &other_workload.component == component && other_workload.kind == Kind::Service
+        })?;
         let member = workload.members.first()?;
         let folder = part.target.config_folder(member)?;
         let folder = format!("{}/{folder}", part.target.name());
@@ -84,16 +85,16 @@ fn is_main_file(folder: &str, file: &str) -> bool {
 }
 
 /// What clients outside the cluster need.
-fn connect(sheet: &Sheet<'_>) -> Vec<Block> {
+fn connect(sheet: &PageContext<'_>) -> Vec<Block> {
     let phrases = sheet.phrases;
     let parts = sheet.facts.parts.iter();
-    let mut ways = Vec::from_iter(parts.flat_map(|part| &part.plan.ways_in));
-    ways.sort_by_key(|way| phrases.say(&way.title));
-    let mut blocks = Vec::from_iter(ways.first().map(|_| heading(2, phrases.connect)));
-    for way in ways {
-        blocks.push(heading(3, phrases.say(&way.title)));
-        for (says, text) in &way.paragraphs {
-            blocks.push(sentence(phrases.say(says)));
+    let mut entry_points = Vec::from_iter(parts.flat_map(|part| &part.plan.client_routes));
+    entry_points.sort_by_key(|entry_point| phrases.localize(&entry_point.title));
+    let mut blocks = Vec::from_iter(entry_points.first().map(|_| heading(2, phrases.connect)));
+    for entry_point in entry_points {
+        blocks.push(heading(3, phrases.localize(&entry_point.title)));
+        for (says, text) in &entry_point.paragraphs {
+            blocks.push(sentence(phrases.localize(says)));
             blocks.extend(text.clone().map(Block::Output));
         }
     }
@@ -101,11 +102,11 @@ fn connect(sheet: &Sheet<'_>) -> Vec<Block> {
 }
 
 /// A row for each chapter, with a link for each target.
-fn chapters(sheet: &Sheet<'_>) -> Block {
+fn chapters(sheet: &PageContext<'_>) -> Block {
     let phrases = sheet.phrases;
     let has = |kind| sheet.facts.parts.iter().any(|part| part.has(kind));
     let mut chapters = vec![
-        (anchor(ProcedureKind::Check), phrases.wrong),
+        (anchor(ProcedureKind::Check), phrases.failures),
         (START, phrases.start),
         (ORDER, phrases.order),
     ];
@@ -133,7 +134,7 @@ fn chapters(sheet: &Sheet<'_>) -> Block {
         let links = sheet.facts.parts.iter().map(|part| {
             let target = part.target.name();
             let page = chapter_page(target, place).unwrap_or(Page::Front(target));
-            Markdown::text(target).link(sheet.place(page, place))
+            Markdown::text(target).link(sheet.anchor_url(page, place))
         });
         vec![Markdown::text(title), Markdown::joined(links, SEPARATOR)]
     });
@@ -143,7 +144,7 @@ fn chapters(sheet: &Sheet<'_>) -> Block {
 }
 
 /// What runs, and where its pages are.
-fn components_table(sheet: &Sheet<'_>) -> Block {
+fn components_table(sheet: &PageContext<'_>) -> Block {
     let (facts, phrases) = (sheet.facts, sheet.phrases);
     let mut components: Vec<(&Name, &'static str)> = Vec::new();
     for component in &facts.checked.cluster.components {
@@ -158,7 +159,7 @@ fn components_table(sheet: &Sheet<'_>) -> Block {
         // The component's page also has its exporters and tasks.
         let main = own().min_by_key(|workload| workload.kind != Kind::Service);
         let what = main.map(|workload| {
-            let summary = phrases.say(&workload.summary);
+            let summary = phrases.localize(&workload.summary);
             Markdown::text(match workload.kind {
                 Kind::Service => (phrases.service)(workload.members.len(), summary),
                 Kind::Task { .. } | Kind::Scheduled(_) => (phrases.task)(summary),

@@ -5,16 +5,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::check::loss::{ServesWith, SurvivalRow, client_conditions};
+use crate::check::loss::{ServingCondition, SurvivalRow, client_conditions};
 use crate::literal::Name;
 use crate::markdown::{Block, Markdown};
-use crate::plan::{Edge, Kind, Outside, Plan, PortName};
+use crate::plan::{Edge, ExternalClients, Kind, Plan, PortName};
 use crate::runbook::blocks::{head, heading, item_with_names, names, sentence};
-use crate::runbook::pages::{Sheet, dependents_of};
+use crate::runbook::pages::{PageContext, dependents_of};
 use crate::runbook::phrases::Phrases;
 use crate::runbook::{Facts, encryption, recovery};
 
-pub(super) fn page(sheet: &Sheet<'_>) -> Vec<Block> {
+pub(super) fn page(sheet: &PageContext<'_>) -> Vec<Block> {
     let (facts, phrases) = (sheet.facts, sheet.phrases);
     let mut blocks = sheet.head(phrases.layout);
     blocks.extend(hosts(facts, phrases));
@@ -72,7 +72,7 @@ fn hosts(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
     ];
     if !carried.is_empty() {
         blocks.extend([
-            sentence(phrases.members_says),
+            sentence(phrases.members_intro),
             Block::List(members.collect()),
         ]);
     }
@@ -93,8 +93,8 @@ fn flows(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
     let numbered = |group: &Name, port: &str| numbers_of(plan, group, port);
     for ingress in &plan.ingress {
         let from = match &ingress.from {
-            Outside::Anyone => phrases.anyone.to_owned(),
-            Outside::Network(network) => (phrases.network)(&network.to_string()),
+            ExternalClients::Anyone => phrases.anyone.to_owned(),
+            ExternalClients::Network(network) => (phrases.network)(&network.to_string()),
         };
         let port = numbered(&ingress.group, &ingress.port);
         table.add(Markdown::text(from), Markdown::text(&ingress.group), port);
@@ -104,7 +104,7 @@ fn flows(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
         let groups: BTreeSet<(&Name, &PortName)> =
             part.plan.edges.iter().flat_map(Edge::groups).collect();
         let from = Markdown::code(part.target.name()).to_string();
-        let from = Markdown::written((phrases.by_platform)(&from));
+        let from = Markdown::raw((phrases.by_platform)(&from));
         for (group, port) in groups {
             let port = numbers_of(part.plan, group, port);
             table.add(from.clone(), Markdown::text(group), port);
@@ -139,7 +139,7 @@ fn flows(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
     }
     vec![
         heading(2, phrases.flows),
-        sentence(phrases.flows_says),
+        sentence(phrases.flows_intro),
         Block::Table(head(phrases.flows_head), table.rows(phrases)),
     ]
 }
@@ -169,7 +169,7 @@ impl Connections {
         for client in self.clients {
             for (server, ports) in self.servers.remove(&client).unwrap_or_default() {
                 let ports = Markdown::joined(ports, phrases.comma);
-                let server = Markdown::written(format!("{server} ({ports})"));
+                let server = Markdown::raw(format!("{server} ({ports})"));
                 rows.push(vec![client.clone(), server]);
             }
         }
@@ -195,12 +195,12 @@ fn survival(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
                 return claim;
             }
             let except = names(phrases, &except).to_string();
-            Markdown::written((phrases.accepted)(&claim.to_string(), &except))
+            Markdown::raw((phrases.accepted)(&claim.to_string(), &except))
         });
         blocks.push(Block::List(items.collect()));
         blocks.extend(conditions_of_clients(facts, phrases));
     }
-    blocks.push(sentence(phrases.survival_says));
+    blocks.push(sentence(phrases.survival_intro));
     blocks.extend(recovery::no_backups(facts, phrases));
     let zoned = facts.survival.iter().any(|row| row.zones.is_some());
     // Without zones in the inventory, their column says nothing.
@@ -212,12 +212,20 @@ fn survival(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
     };
     let rows = facts.survival.iter().map(|row| {
         let conditions = row.conditions.iter().map(|condition| {
-            let ServesWith { what, at_least, of } = condition;
-            Markdown::text((phrases.serves_with)(phrases.say(what), *at_least, *of))
+            let ServingCondition {
+                description,
+                minimum,
+                of,
+            } = condition;
+            Markdown::text((phrases.serves_with)(
+                phrases.localize(description),
+                *minimum,
+                *of,
+            ))
         });
-        let without = (!row.goes_on_without.is_empty()).then(|| {
-            let without = names(phrases, &row.goes_on_without).to_string();
-            Markdown::written((phrases.goes_on_without)(&without))
+        let without = (!row.optional_dependencies.is_empty()).then(|| {
+            let without = names(phrases, &row.optional_dependencies).to_string();
+            Markdown::raw((phrases.optional_dependencies)(&without))
         });
         columns(vec![
             Markdown::text(&row.component),
@@ -237,7 +245,7 @@ fn conditions_of_clients(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
     let conditions = client_conditions(&facts.checked.site, &facts.checked.declarations);
     let mut by_server: BTreeMap<(&Name, &str), Vec<&Name>> = BTreeMap::new();
     for it in &conditions {
-        let clients = by_server.entry((it.server, phrases.say(&it.setting)));
+        let clients = by_server.entry((it.server, phrases.localize(&it.setting)));
         clients.or_default().push(it.client);
     }
     if by_server.is_empty() {
@@ -249,7 +257,10 @@ fn conditions_of_clients(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
             &clients,
         )
     });
-    vec![sentence(phrases.clients_say), Block::List(items.collect())]
+    vec![
+        sentence(phrases.clients_intro),
+        Block::List(items.collect()),
+    ]
 }
 
 /// What stops with each component.
@@ -265,15 +276,27 @@ fn dependents(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
     if items.is_empty() {
         return Vec::new();
     }
-    vec![sentence(phrases.dependents_says), Block::List(items)]
+    vec![sentence(phrases.dependents_intro), Block::List(items)]
 }
 
 fn stopped_by(phrases: &Phrases, row: &SurvivalRow) -> Markdown {
     let Some(stopped) = &row.stopped_by else {
         return Markdown::text(phrases.no_loss);
     };
-    let ServesWith { what, at_least, of } = &stopped.condition;
-    let (what, counts) = (phrases.say(what), [stopped.left, *of, *at_least]);
+    let ServingCondition {
+        description,
+        minimum,
+        of,
+    } = &stopped.condition;
+    let (description, counts) = (
+        phrases.localize(description),
+        [stopped.survivors, *of, *minimum],
+    );
     let cause = stopped.cause.as_ref().map(Name::as_str);
-    Markdown::text((phrases.stopped_by)(&stopped.hosts, cause, what, counts))
+    Markdown::text((phrases.stopped_by)(
+        &stopped.hosts,
+        cause,
+        description,
+        counts,
+    ))
 }

@@ -45,26 +45,26 @@ use crate::plan::{Plan, Procedure, ProcedureKind};
 use crate::targets::Target;
 
 use component::Commands;
-use pages::{Page, Sheet};
+use pages::{Page, PageContext};
 use phrases::{CHINESE, ENGLISH, Phrases};
 
 /// A runbook in progress. Plans arrive one after another, and the parts that depend on each are
 /// written before the next one arrives.
-pub struct Book<'a> {
+pub struct Runbook<'a> {
     checked: &'a Checked<'a>,
     survival: Vec<SurvivalRow>,
     recovery: RecoveryTable,
-    parts: Vec<Part<'a>>,
+    parts: Vec<TargetPages<'a>>,
 }
 
 /// What a target has of its own.
-struct Part<'a> {
+struct TargetPages<'a> {
     target: &'static dyn Target,
     plan: &'a Plan,
     commands: Commands<'a>,
 }
 
-impl<'a> Book<'a> {
+impl<'a> Runbook<'a> {
     /// Facts that do not depend on a plan.
     pub fn new(checked: &'a Checked<'a>) -> Self {
         Self {
@@ -77,7 +77,7 @@ impl<'a> Book<'a> {
 
     /// Takes the plan of a target, in the order of [`TARGETS`](crate::targets::TARGETS).
     pub fn add(&mut self, target: &'static dyn Target, plan: &'a Plan) {
-        self.parts.push(Part {
+        self.parts.push(TargetPages {
             target,
             plan,
             commands: component::commands(target, plan),
@@ -93,7 +93,7 @@ impl<'a> Book<'a> {
         let facts = &self.facts();
         let pages: Vec<(String, String)> = thread::scope(|scope| {
             let running: Vec<_> = facts
-                .written()
+                .languages()
                 .map(|phrases| {
                     let print = |(path, blocks): (String, Vec<Block>)| {
                         (path, markdown::print_densely(&blocks))
@@ -108,7 +108,7 @@ impl<'a> Book<'a> {
             pages.collect()
         });
         for (name, text) in pages {
-            tree.put(&name, File::text(text));
+            tree.add(&name, File::text(text));
         }
         tree
     }
@@ -127,7 +127,7 @@ impl<'a> Book<'a> {
 struct Facts<'a> {
     checked: &'a Checked<'a>,
     /// The targets of the cluster; never empty.
-    parts: &'a [Part<'a>],
+    parts: &'a [TargetPages<'a>],
     survival: &'a [SurvivalRow],
     recovery: &'a RecoveryTable,
 }
@@ -138,7 +138,7 @@ impl<'a> Facts<'a> {
         self.parts[0].plan
     }
 
-    fn part(&self, target: &str) -> Option<&'a Part<'a>> {
+    fn part(&self, target: &str) -> Option<&'a TargetPages<'a>> {
         let mut parts = self.parts.iter();
         parts.find(|part| part.target.name() == target)
     }
@@ -167,16 +167,19 @@ impl<'a> Facts<'a> {
         self.is_in(Language::English) && self.is_in(Language::Chinese)
     }
 
-    fn written(&self) -> impl Iterator<Item = &'static Phrases> + '_ {
+    fn languages(&self) -> impl Iterator<Item = &'static Phrases> + '_ {
         let all = [&ENGLISH, &CHINESE].into_iter();
         all.filter(|phrases| self.is_in(phrases.language))
     }
 }
 
-impl<'a> Part<'a> {
+impl<'a> TargetPages<'a> {
     /// The components in start order.
     fn components(&self) -> impl Iterator<Item = &'a Name> + use<'a> {
-        self.plan.order.iter().map(|turn| &turn.component)
+        self.plan
+            .order
+            .iter()
+            .map(|start_step| &start_step.component)
     }
 
     /// The procedures of one kind of a component, each with its place among all of them. Those that need something that this target
@@ -191,7 +194,7 @@ impl<'a> Part<'a> {
         all.filter(move |(number, procedure)| {
             let steps = procedure.steps.iter().enumerate();
             let mut acts = steps
-                .filter(|(_, step)| !step.acts.is_empty())
+                .filter(|(_, step)| !step.actions.is_empty())
                 .map(|(step, _)| self.commands.contains_key(&(component, *number, step)))
                 .peekable();
             procedure.kind == kind && (acts.peek().is_none() || acts.any(|can| can))
@@ -208,11 +211,11 @@ impl<'a> Part<'a> {
     }
 }
 
-impl Sheet<'_> {
+impl PageContext<'_> {
     /// The beginning of a page.
     fn head(&self, title: &str) -> Vec<Block> {
         let cluster = &self.facts.plan().folder;
-        let mut links = vec![Markdown::text(cluster).link(self.to(Page::Entrance))];
+        let mut links = vec![Markdown::text(cluster).link(self.to(Page::Index))];
         links.extend(self.other_language());
         vec![
             Block::Comment(header(cluster)),
@@ -227,10 +230,10 @@ const SEPARATOR: &str = " · ";
 
 /// The pages in one language, by path.
 fn pages(facts: &Facts<'_>, phrases: &'static Phrases) -> Vec<(String, Vec<Block>)> {
-    let entrance = Sheet {
+    let entrance = PageContext {
         facts,
         phrases,
-        page: Page::Entrance,
+        page: Page::Index,
     };
     let layout = entrance.at(Page::Layout);
     let mut pages = vec![
@@ -241,7 +244,7 @@ fn pages(facts: &Facts<'_>, phrases: &'static Phrases) -> Vec<(String, Vec<Block
         let target = part.target.name();
         let (front, planned) = (
             entrance.at(Page::Front(target)),
-            entrance.at(Page::Planned(target)),
+            entrance.at(Page::Maintenance(target)),
         );
         pages.push((front.path(), front_page::page(&front, part)));
         pages.push((planned.path(), maintenance::page(&planned, part)));
@@ -250,8 +253,11 @@ fn pages(facts: &Facts<'_>, phrases: &'static Phrases) -> Vec<(String, Vec<Block
             pages.push((host.path(), host::page(&host, part)));
         }
         for component in part.components() {
-            let own = entrance.at(Page::Component(target, component));
-            pages.push((own.path(), component::page(&own, part, component)));
+            let page_link = entrance.at(Page::Component(target, component));
+            pages.push((
+                page_link.path(),
+                component::page(&page_link, part, component),
+            ));
         }
         if !part.target.platform_services().is_empty() {
             let platform = entrance.at(Page::Platform(target));

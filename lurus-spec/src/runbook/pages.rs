@@ -14,13 +14,13 @@ use crate::runbook::phrases::Phrases;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Page<'a> {
     /// The entrance: the README of the cluster's folder.
-    Entrance,
+    Index,
     /// Hosts, connections and fault tolerance, which are the same on every target.
     Layout,
     /// The front page of a target: what is wrong, and where to look.
     Front(&'a str),
     /// What is done on purpose on a target.
-    Planned(&'a str),
+    Maintenance(&'a str),
     /// Reboots and maintenance of the hosts of a target.
     Host(&'a str),
     /// A component on a target.
@@ -35,10 +35,10 @@ impl<'a> Page<'a> {
     /// Components have a folder of their own: none of them can take the name of another page.
     fn stem(self) -> String {
         match self {
-            Self::Entrance => "README".to_owned(),
+            Self::Index => "README".to_owned(),
             Self::Layout => "book/layout".to_owned(),
             Self::Front(target) => format!("book/{target}/README"),
-            Self::Planned(target) => format!("book/{target}/planned"),
+            Self::Maintenance(target) => format!("book/{target}/planned"),
             Self::Host(target) => format!("book/{target}/host"),
             Self::Component(target, name) => format!("book/{target}/components/{name}"),
             Self::Platform(target) => format!("{target}/README"),
@@ -55,9 +55,9 @@ impl<'a> Page<'a> {
     /// The target that it is about.
     fn target(self) -> Option<&'a str> {
         match self {
-            Self::Entrance | Self::Layout => None,
+            Self::Index | Self::Layout => None,
             Self::Front(target)
-            | Self::Planned(target)
+            | Self::Maintenance(target)
             | Self::Host(target)
             | Self::Component(target, _)
             | Self::Platform(target) => Some(target),
@@ -90,13 +90,13 @@ pub(super) const CHANGE_SECRET: &str = "change-secret";
 
 /// A page that is being written: in which language, and where.
 #[derive(Clone, Copy)]
-pub(super) struct Sheet<'a> {
+pub(super) struct PageContext<'a> {
     pub(super) facts: &'a Facts<'a>,
     pub(super) phrases: &'a Phrases,
     pub(super) page: Page<'a>,
 }
 
-impl<'a> Sheet<'a> {
+impl<'a> PageContext<'a> {
     /// The same book, at another page.
     pub(super) fn at(self, page: Page<'a>) -> Self {
         Self { page, ..self }
@@ -108,7 +108,7 @@ impl<'a> Sheet<'a> {
     }
 
     /// The address of a place on a page.
-    pub(super) fn place(&self, page: Page<'_>, place: &str) -> String {
+    pub(super) fn anchor_url(&self, page: Page<'_>, place: &str) -> String {
         match page == self.page {
             true => format!("#{place}"),
             false => format!("{}#{place}", self.to(page)),
@@ -128,7 +128,7 @@ impl<'a> Sheet<'a> {
     }
 
     /// A text of a component or a target, with links that lead to the pages of this book.
-    pub(super) fn led(&self, text: &str) -> Markdown {
+    pub(super) fn resolve_links(&self, text: &str) -> Markdown {
         const LINK: &str = "](#";
         let mut out = String::new();
         let mut rest = text;
@@ -147,7 +147,7 @@ impl<'a> Sheet<'a> {
                 }
             };
         }
-        Markdown::written(out + rest)
+        Markdown::raw(out + rest)
     }
 
     /// Where a chapter with this short name is, on the target of this page.
@@ -157,9 +157,9 @@ impl<'a> Sheet<'a> {
             let name = place.strip_prefix(anchor(kind))?.strip_prefix('-')?;
             let mut components = self.facts.part(target)?.components();
             let component = components.find(|known| known.as_str() == name)?;
-            Some(self.place(Page::Component(target, component), anchor(kind)))
+            Some(self.anchor_url(Page::Component(target, component), anchor(kind)))
         });
-        of_component.or_else(|| Some(self.place(chapter_page(target, place)?, place)))
+        of_component.or_else(|| Some(self.anchor_url(chapter_page(target, place)?, place)))
     }
 }
 
@@ -175,10 +175,10 @@ pub(super) fn chapter_page<'a>(target: &'a str, place: &str) -> Option<Page<'a>>
             | ProcedureKind::FailBack
             | ProcedureKind::Resize
             | ProcedureKind::Move,
-        ) => Some(Page::Planned(target)),
+        ) => Some(Page::Maintenance(target)),
         None => [START, ORDER, CHANGE_SECRET]
             .contains(&place)
-            .then_some(Page::Planned(target)),
+            .then_some(Page::Maintenance(target)),
     }
 }
 

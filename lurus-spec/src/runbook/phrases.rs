@@ -41,7 +41,7 @@ pub(super) struct Phrases {
     pub(super) layout_link: fn(&str) -> String,
     /// How to draw the picture of a cluster.
     pub(super) picture: fn(&str) -> String,
-    pub(super) diagram_says: &'static str,
+    pub(super) diagram_intro: &'static str,
     /// For a renamed cluster: the former name, which its hosts still use.
     pub(super) known_as: fn(&str) -> String,
 
@@ -55,14 +55,14 @@ pub(super) struct Phrases {
     pub(super) task: fn(&str) -> String,
 
     /// The title of the front page, and its name in links: the cluster and the target.
-    pub(super) front: fn(&str, &str) -> String,
+    pub(super) front_page_title: fn(&str, &str) -> String,
     /// How to read the commands.
     pub(super) typed: &'static str,
     /// How to run commands if there is no time or no way to build them.
     pub(super) without_build: &'static str,
     /// The terms that an operator cannot know from other tools.
     pub(super) terms: &'static str,
-    pub(super) wrong: &'static str,
+    pub(super) failures: &'static str,
     /// The introduction to the command that names what does not run.
     pub(super) status: &'static str,
     /// The same at the beginning of a procedure for a lost member.
@@ -74,7 +74,7 @@ pub(super) struct Phrases {
     /// The heading of their index.
     pub(super) alerts: &'static str,
     /// For alerts that the team has written.
-    pub(super) own_alerts: &'static str,
+    pub(super) custom_alerts: &'static str,
     /// What to do when a certificate for TLS between members has expired, from the command that rotates secrets.
     pub(super) certificate_expired: fn(&str) -> String,
 
@@ -83,19 +83,19 @@ pub(super) struct Phrases {
     pub(super) planned: &'static str,
     pub(super) start: &'static str,
     /// The introduction of a platform's page, with links to the start and to the front page.
-    pub(super) platform_says: fn(&str, &str) -> String,
+    pub(super) platform_intro: fn(&str, &str) -> String,
     /// The introduction to the components that have steps of a kind.
     pub(super) steps_of: &'static str,
     /// The introduction to the components that a platform replaces.
-    pub(super) left_to_platform: &'static str,
-    pub(super) left_one: fn(&str, &str) -> String,
+    pub(super) platform_provided: &'static str,
+    pub(super) delegated_component: fn(&str, &str) -> String,
 
     pub(super) unsupported: &'static str,
-    pub(super) unmet_says: &'static str,
+    pub(super) unmet_intro: &'static str,
     /// A component that is left out.
-    pub(super) left_out: fn(&str) -> String,
+    pub(super) omitted: fn(&str) -> String,
     /// All of a component's settings.
-    pub(super) whole: &'static str,
+    pub(super) all_settings: &'static str,
 
     pub(super) layout: &'static str,
     pub(super) hosts: &'static str,
@@ -103,20 +103,20 @@ pub(super) struct Phrases {
     pub(super) network_head: fn(&str, &str, &str) -> String,
     /// Host, zone, size; addresses follow.
     pub(super) hosts_head: [&'static str; 3],
-    pub(super) members_says: &'static str,
+    pub(super) members_intro: &'static str,
 
     pub(super) encryption: &'static str,
     pub(super) encryption_head: [&'static str; 3],
     /// What each state means, from the lowest.
-    pub(super) encryption_means: [&'static str; 4],
-    pub(super) nothing_plain: &'static str,
-    pub(super) plain_says: &'static str,
-    pub(super) plain_head: [&'static str; 4],
+    pub(super) encryption_states: [&'static str; 4],
+    pub(super) no_plaintext: &'static str,
+    pub(super) plaintext_intro: &'static str,
+    pub(super) plaintext_header: [&'static str; 4],
     /// With passwords, without, among peers, metrics.
-    pub(super) plain_kinds: [&'static str; 4],
+    pub(super) plaintext_kinds: [&'static str; 4],
 
     pub(super) flows: &'static str,
-    pub(super) flows_says: &'static str,
+    pub(super) flows_intro: &'static str,
     pub(super) flows_head: [&'static str; 2],
     pub(super) peers: &'static str,
     pub(super) anyone: &'static str,
@@ -131,46 +131,46 @@ pub(super) struct Phrases {
     pub(super) no_claim: &'static str,
     pub(super) claim: fn(&Loss) -> String,
     pub(super) failover_time: fn(&str) -> String,
-    pub(super) clients_say: &'static str,
+    pub(super) clients_intro: &'static str,
     /// A server and what its clients have to set, before their names.
     pub(super) client_setting: fn(&str, &str) -> String,
-    pub(super) survival_says: &'static str,
+    pub(super) survival_intro: &'static str,
     /// Component, serves with, hosts, zones, stopped by.
     pub(super) survival_head: [&'static str; 5],
     /// What, how many of how many.
     pub(super) serves_with: fn(&str, usize, usize) -> String,
     /// Components whose loss a component survives although it uses them, as Markdown.
-    pub(super) goes_on_without: fn(&str) -> String,
+    pub(super) optional_dependencies: fn(&str) -> String,
     /// Hosts, the cause when it is another component, what, left, of, at least.
     pub(super) stopped_by: fn(&[String], Option<&str>, &str, [usize; 3]) -> String,
     pub(super) no_loss: &'static str,
-    pub(super) dependents_says: &'static str,
+    pub(super) dependents_intro: &'static str,
     /// The claim, and the components for which it does not hold, as Markdown.
     pub(super) accepted: fn(&str, &str) -> String,
 
     /// For a cluster with data that keeps no backups.
     pub(super) no_backups: &'static str,
-    pub(super) comes_back: &'static str,
+    pub(super) recovery_title: &'static str,
     /// For backups about which the description claims nothing.
     pub(super) no_recovery_claim: &'static str,
     /// The metrics with the measured loss and the measured time.
-    pub(super) comes_back_says: fn([&str; 2]) -> String,
+    pub(super) recovery_intro: fn([&str; 2]) -> String,
     /// Component, comes back from, loss as claimed and as computed, time as claimed and as computed.
-    pub(super) comes_back_head: [&'static str; 6],
+    pub(super) recovery_header: [&'static str; 6],
     /// The component that keeps copies, their hosts, and the components with members on these hosts, as Markdown.
-    pub(super) copies_on: fn(&str, &str, Option<&str>) -> String,
-    pub(super) copies_outside: fn(&str) -> String,
+    pub(super) backups_on: fn(&str, &str, Option<&str>) -> String,
+    pub(super) backups_offsite: fn(&str) -> String,
     /// The component that keeps copies, and where their pass is, if the description says so.
-    pub(super) keys_kept: fn(&str) -> String,
-    pub(super) pass_kept: fn(&str, Option<&str>) -> String,
+    pub(super) key_storage: fn(&str) -> String,
+    pub(super) passphrase_storage: fn(&str, Option<&str>) -> String,
     pub(super) may_be_lost: &'static str,
     /// A component and the reason.
     pub(super) lost_one: fn(&str, &str) -> String,
     /// Components, as Markdown.
-    pub(super) not_copied: fn(&str) -> String,
+    pub(super) not_backed_up: fn(&str) -> String,
 
     pub(super) order: &'static str,
-    pub(super) order_says: &'static str,
+    pub(super) order_intro: &'static str,
     pub(super) order_one: fn(&OrderStep<'_>) -> String,
 
     /// Titles and introductions of the procedure chapters.
@@ -191,23 +191,23 @@ pub(super) struct Phrases {
     /// Before what a command prints; before what each of several prints; the same for lines among others.
     pub(super) prints: [&'static str; 4],
     /// The same in front of a command, for a few words, as Markdown.
-    pub(super) prints_words: [fn(&str) -> String; 4],
+    pub(super) prints_inline: [fn(&str) -> String; 4],
     pub(super) prints_nothing: &'static str,
     /// The same words several times.
     pub(super) times: fn(&str, usize) -> String,
     /// Where the pages of a member are, if nothing has to be typed for that.
     pub(super) pages_at: fn(&str) -> String,
     /// The link to the components that stop with this one.
-    pub(super) stops_too: fn(&str) -> String,
+    pub(super) also_stops: fn(&str) -> String,
 
     pub(super) secrets: &'static str,
-    pub(super) secrets_says: fn(&str) -> String,
+    pub(super) secrets_intro: fn(&str) -> String,
     pub(super) secrets_head: [&'static str; 2],
-    pub(super) given_says: fn(&str, &str) -> String,
-    pub(super) given_head: [&'static str; 2],
+    pub(super) provided_intro: fn(&str, &str) -> String,
+    pub(super) provided_header: [&'static str; 2],
 
     pub(super) change_secret: &'static str,
-    pub(super) change_secret_says: fn(&str, &str) -> String,
+    pub(super) change_secret_intro: fn(&str, &str) -> String,
     /// How most secrets change.
     pub(super) change_secret_plainly: &'static str,
     /// The introduction to the secrets that change in steps of their own.
@@ -223,8 +223,8 @@ pub(super) struct Phrases {
 pub(super) struct HostPhrases {
     pub(super) title: &'static str,
     pub(super) reboot: &'static str,
-    pub(super) take_out: &'static str,
-    pub(super) put_back: &'static str,
+    pub(super) drain: &'static str,
+    pub(super) undrain: &'static str,
     pub(super) columns: [&'static str; 2],
     /// Introduces the manual switchovers, given the address of this page.
     pub(super) automatic: fn(&str) -> String,
@@ -251,17 +251,17 @@ impl Phrases {
     }
 
     /// An instruction before a command, as a sentence of its own.
-    pub(super) fn ended(&self, says: &str) -> String {
-        let says = says.trim_end_matches([':', '：']);
-        match says.ends_with(['.', '。', '?', '？', '!', '！']) {
-            true => says.to_owned(),
-            false => format!("{says}{}", self.stop),
+    pub(super) fn ended(&self, description: &str) -> String {
+        let description = description.trim_end_matches([':', '：']);
+        match description.ends_with(['.', '。', '?', '？', '!', '！']) {
+            true => description.to_owned(),
+            false => format!("{description}{}", self.stop),
         }
     }
 
     /// Words in this language.
-    pub(super) fn say<'a>(&self, words: &'a crate::localization::Words) -> &'a str {
-        words.of(self.language)
+    pub(super) fn localize<'a>(&self, localized: &'a crate::localization::Words) -> &'a str {
+        localized.of(self.language)
     }
 }
 

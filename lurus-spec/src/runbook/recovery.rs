@@ -2,7 +2,7 @@
 //!
 //! In: facts and phrases. Out: blocks. The restore commands are procedures of its components.
 
-use crate::check::recovery::Keeper;
+use crate::check::recovery::BackupRepository;
 use crate::component::Promise;
 use crate::literal::Name;
 use crate::markdown::{Block, Markdown};
@@ -24,11 +24,11 @@ pub(super) fn recovery(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
         return Vec::new();
     }
     let has_claim = !facts.checked.cluster.recovers.is_empty();
-    let mut blocks = vec![heading(2, phrases.comes_back)];
+    let mut blocks = vec![heading(2, phrases.recovery_title)];
     if !has_claim {
         blocks.push(sentence(phrases.no_recovery_claim));
     }
-    blocks.push(sentence((phrases.comes_back_says)(Promise::MEASURED)));
+    blocks.push(sentence((phrases.recovery_intro)(Promise::MEASURED)));
     // Without a claim, its columns say nothing.
     let columns = |mut cells: Vec<Markdown>| {
         if !has_claim {
@@ -49,55 +49,55 @@ pub(super) fn recovery(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
         ])
     });
     let rows = rows.collect();
-    blocks.push(Block::Table(columns(head(phrases.comes_back_head)), rows));
-    let keepers = table.keepers.iter();
-    let kept = keepers.flat_map(|keeper| kept(keeper, phrases));
+    blocks.push(Block::Table(columns(head(phrases.recovery_header)), rows));
+    let keepers = table.repositories.iter();
+    let kept = keepers.flat_map(|keeper| backup_storage(keeper, phrases));
     blocks.push(Block::List(kept.collect()));
     let keys = &facts.parts[0].plan.data_secrets.keys;
     if !keys.is_empty() {
         let keys = Markdown::joined(keys.iter().map(Markdown::code), phrases.comma);
-        blocks.push(sentence((phrases.keys_kept)(&keys.to_string())));
+        blocks.push(sentence((phrases.key_storage)(&keys.to_string())));
     }
     let lost = table.may_be_lost.iter();
     let lost = lost.filter(|(component, _)| has_data(facts, component));
     let lost: Vec<Markdown> = lost
         .map(|(component, why)| {
             let component = Markdown::text(component);
-            let why = Markdown::text(phrases.say(why));
-            Markdown::written((phrases.lost_one)(&component.to_string(), &why.to_string()))
+            let why = Markdown::text(phrases.localize(why));
+            Markdown::raw((phrases.lost_one)(&component.to_string(), &why.to_string()))
         })
         .collect();
     if !lost.is_empty() {
         blocks.push(sentence(phrases.may_be_lost));
         blocks.push(Block::List(lost));
     }
-    let not_copied = table.not_copied.iter();
+    let not_copied = table.not_backed_up.iter();
     let not_copied: Vec<&Name> = not_copied
         .filter(|component| has_data(facts, component))
         .collect();
     if !not_copied.is_empty() {
         let not_copied = names(phrases, &not_copied).to_string();
-        blocks.push(sentence((phrases.not_copied)(&not_copied)));
+        blocks.push(sentence((phrases.not_backed_up)(&not_copied)));
     }
     blocks
 }
 
 /// Where copies are, what their loss costs, and where their pass is kept.
-fn kept(keeper: &Keeper, phrases: &Phrases) -> [Markdown; 2] {
+fn backup_storage(keeper: &BackupRepository, phrases: &Phrases) -> [Markdown; 2] {
     let backups = Markdown::text(&keeper.name).to_string();
     let copies = match keeper.hosts.as_slice() {
-        [] => (phrases.copies_outside)(&backups),
+        [] => (phrases.backups_offsite)(&backups),
         hosts => {
             let hosts = names(phrases, hosts).to_string();
-            let beside = names(phrases, &keeper.beside).to_string();
-            let beside = (!keeper.beside.is_empty()).then_some(beside.as_str());
-            (phrases.copies_on)(&backups, &hosts, beside)
+            let colocated = names(phrases, &keeper.colocated).to_string();
+            let colocated = (!keeper.colocated.is_empty()).then_some(colocated.as_str());
+            (phrases.backups_on)(&backups, &hosts, colocated)
         }
     };
     let pass = keeper.pass.as_ref();
     let pass = pass.map(|place| Markdown::text(place).to_string());
-    let pass = (phrases.pass_kept)(&backups, pass.as_deref());
-    [copies, pass].map(Markdown::written)
+    let pass = (phrases.passphrase_storage)(&backups, pass.as_deref());
+    [copies, pass].map(Markdown::raw)
 }
 
 /// Whether a component has a volume on any target.

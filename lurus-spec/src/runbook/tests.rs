@@ -1,14 +1,14 @@
 use std::collections::BTreeMap;
 use std::mem::discriminant;
 
-use super::component::Printed;
+use super::component::StepOutput;
 use super::*;
 use crate::check::check;
 use crate::compile::{compile, lower};
 use crate::component::Cluster;
-use crate::fixture::{self, APP, DATA, NODES, cluster, in_pods, inventory_with, on_one_engine};
+use crate::fixture::{self, APP, DATA, NODES, cluster, in_pods, inventory_with, on_single_host};
 use crate::model::{Described as _, Loss};
-use crate::plan::{Act, ProcedureKind};
+use crate::plan::{MemberAction, ProcedureKind};
 use crate::product::backups::Backups;
 use crate::product::etcd::Etcd;
 use crate::product::haproxy::HaProxy;
@@ -36,7 +36,7 @@ fn without_language() -> Cluster {
         loss.except(&ledger.reference())
             .except(&backups.reference())
     };
-    let mut cluster = on_one_engine(Cluster::new("test", images).network(DATA))
+    let mut cluster = on_single_host(Cluster::new("test", images).network(DATA))
         .trusts(APP)
         .trusts(DATA)
         .survives(but_for(Loss::of(1).hosts()))
@@ -77,28 +77,28 @@ fn plans(cluster: &Cluster) -> BTreeMap<&'static str, Plan> {
 }
 
 /// The pages of a cluster in one language after the other, by path.
-fn books(cluster: &Cluster) -> [Vec<(String, Vec<Block>)>; 2] {
+fn runbooks(cluster: &Cluster) -> [Vec<(String, Vec<Block>)>; 2] {
     let (checked, plans) = (check(cluster).unwrap(), plans(cluster));
-    let mut book = Book::new(&checked);
+    let mut runbook = Runbook::new(&checked);
     for target in TARGETS {
         if let Some(plan) = plans.get(target.name()) {
-            book.add(*target, plan);
+            runbook.add(*target, plan);
         }
     }
-    let facts = book.facts();
+    let facts = runbook.facts();
     [&ENGLISH, &CHINESE].map(|phrases| pages(&facts, phrases))
 }
 
 #[test]
 fn both_languages_have_the_same_structure() {
-    let [english, chinese] = books(&in_pods(everything()));
+    let [english, chinese] = runbooks(&in_pods(everything()));
     assert_eq!(english.len(), chinese.len());
     for ((path, english), (_, chinese)) in english.iter().zip(&chinese) {
-        assert_alike(path, english, chinese);
+        assert_same_structure(path, english, chinese);
     }
 }
 
-fn assert_alike(path: &str, english: &[Block], chinese: &[Block]) {
+fn assert_same_structure(path: &str, english: &[Block], chinese: &[Block]) {
     assert_eq!(english.len(), chinese.len(), "{path}");
     for (english, chinese) in english.iter().zip(chinese) {
         let same = match (english, chinese) {
@@ -113,11 +113,13 @@ fn assert_alike(path: &str, english: &[Block], chinese: &[Block]) {
                 a.len() == b.len()
             }
             (Block::Steps(a), Block::Steps(b)) => {
-                a.iter().zip(b).for_each(|(a, b)| assert_alike(path, a, b));
+                a.iter()
+                    .zip(b)
+                    .for_each(|(a, b)| assert_same_structure(path, a, b));
                 a.len() == b.len()
             }
             (Block::Together(a), Block::Together(b)) => {
-                assert_alike(path, a, b);
+                assert_same_structure(path, a, b);
                 true
             }
             // What is typed and printed is the same in every language.
@@ -260,7 +262,9 @@ fn volumes_are_deleted_together_with_their_members() {
     let (plan, target) = (&plans["hosts"], fixture::target("hosts"));
     let members = plan.members().map(|(_, member)| member);
     let members = members.filter(|member| ["redis-1", "redis-5"].contains(&member.name.as_str()));
-    let acts: Vec<_> = members.map(|member| (member, &Act::Erase)).collect();
+    let acts: Vec<_> = members
+        .map(|member| (member, &MemberAction::Erase))
+        .collect();
     let volumes = "lurus-test_redis-1-data lurus-test_redis-5-data";
     let expected = format!(
         "ssh node-1 'sudo docker compose -f /opt/lurus/test/docker-compose.yml rm --force --stop redis-1 redis-5 && sudo docker volume rm --force {volumes}'"
@@ -271,9 +275,15 @@ fn volumes_are_deleted_together_with_their_members() {
 #[test]
 fn repeated_output_is_described_in_words() {
     let check = |expect: &str, commands: usize, expected: &str| {
-        let printed = Printed::of(expect, commands);
-        let words = printed.in_words(&ENGLISH);
-        let lines = || format!("{} {:?}", ENGLISH.prints[printed.how()], printed.lines);
+        let printed = StepOutput::of(expect, commands);
+        let words = printed.inline_text(&ENGLISH);
+        let lines = || {
+            format!(
+                "{} {:?}",
+                ENGLISH.prints[printed.phrase_index()],
+                printed.lines
+            )
+        };
         assert_eq!(words.unwrap_or_else(lines), expected);
     };
     check("", 1, " Expect no output:");
@@ -300,7 +310,7 @@ fn procedures_say_the_same_on_every_target() {
             everywhere.map(move |procedure| {
                 let steps = procedure.steps.iter();
                 let steps: Vec<String> = steps
-                    .map(|step| format!("{} {}", step.acts.len(), step.expect.is_some()))
+                    .map(|step| format!("{} {}", step.actions.len(), step.expect.is_some()))
                     .collect();
                 format!("{component} {}: {}", procedure.title, steps.join(", "))
             })
@@ -323,20 +333,20 @@ fn procedures_speak_of_members_that_exist_and_of_no_secret() {
             let is_checked = kinds.any(|kind| kind == ProcedureKind::Check);
             assert!(is_checked, "{component} cannot be checked");
             for step in procedures.iter().flat_map(|procedure| &procedure.steps) {
-                for (member, act) in &step.acts {
+                for (member, act) in &step.actions {
                     let of_workload = plan.member(member).map(|(workload, _)| &workload.component);
                     let mut services = plan.host_services.iter();
                     let of_host = services.find(|service| &service.member.name == member);
-                    let of_host = of_host.filter(|_| matches!(act, Act::OnHost(_)));
+                    let of_host = of_host.filter(|_| matches!(act, MemberAction::OnHost(_)));
                     let owner = of_workload.or(of_host.map(|service| &service.component));
                     // Backups bring back the data of others.
                     let is_own = owner == Some(component) || component.as_str() == "backups";
                     assert!(owner.is_some() && is_own, "{member}: {owner:?}");
-                    if let Act::Run(words) | Act::OnHost(words) = act {
-                        assert!(!words.is_empty(), "{member}");
+                    if let MemberAction::Run(args) | MemberAction::OnHost(args) = act {
+                        assert!(!args.is_empty(), "{member}");
                     }
-                    if let Act::Instead(words) = act {
-                        let secret = words.iter().find_map(|word| word.secrets().next());
+                    if let MemberAction::Instead(args) = act {
+                        let secret = args.iter().find_map(|word| word.secrets().next());
                         assert_eq!(secret, None, "{member}");
                     }
                 }
@@ -405,7 +415,7 @@ fn the_book_is_in_every_language_that_was_asked_for() {
 
 #[test]
 fn a_book_in_one_language_leads_to_no_other() {
-    for (language, says) in [
+    for (language, expected) in [
         (Language::English, "Troubleshooting"),
         (Language::Chinese, "故障排查"),
     ] {
@@ -415,7 +425,7 @@ fn a_book_in_one_language_leads_to_no_other() {
             assert!(!text.contains("[English]"), "{page} in {language}");
         }
         assert!(
-            pages["test/book/k3s/README.md"].contains(says),
+            pages["test/book/k3s/README.md"].contains(expected),
             "{language}"
         );
     }
@@ -425,7 +435,7 @@ fn a_book_in_one_language_leads_to_no_other() {
 fn the_book_names_the_state_of_each_store_and_what_stays_plain() {
     use crate::prelude::{Certificate, Consul, Encryption, Nginx, VirtualHost};
 
-    let book = |state| {
+    let runbook = |state| {
         let mut cluster = cluster();
         cluster.add(Consul::new("consul").on(NODES));
         let web = cluster.add(fixture::Web::new("web").on(NODES));
@@ -434,16 +444,16 @@ fn the_book_names_the_state_of_each_store_and_what_stays_plain() {
             .certificate(Certificate::new("web").covers("a.example.com"));
         cluster.add(edge.serves(VirtualHost::new("a.example.com").route("/", web.http())));
         cluster.add(Prometheus::new("prometheus").on([NODES[0], NODES[1]]));
-        fixture::book(&fixture::in_state(cluster, state))
+        fixture::runbook_text(&fixture::in_state(cluster, state))
     };
-    assert!(!book(Encryption::Off).contains("# Encryption"));
+    assert!(!runbook(Encryption::Off).contains("# Encryption"));
     let peers = "| data | consul | consul | traffic between peers |";
-    assert!(book(Encryption::Offered).contains(peers));
-    let required = book(Encryption::Required);
+    assert!(runbook(Encryption::Offered).contains(peers));
+    let required = runbook(Encryption::Required);
     assert!(required.contains("| consul | `required` |") && !required.contains(peers));
     assert!(required.contains("prometheus | metrics |"));
     // Also without a node exporter, which has the alert.
     let expired = "**Certificate expired** (TLS between members): run `cargo xtask secrets rotate";
-    assert!(required.contains(expired) && !book(Encryption::Off).contains(expired));
+    assert!(required.contains(expired) && !runbook(Encryption::Off).contains(expired));
     assert!(required.contains("| data | edge | web | requests |"));
 }

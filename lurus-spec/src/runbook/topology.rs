@@ -5,10 +5,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::component::monitoring::Observed;
+use crate::component::monitoring::ObserverTarget;
 use crate::component::{Checked, Declaration, Declarations};
 use crate::literal::{HostName, Name};
-use crate::plan::{Kind, Outside, Plan, Workload};
+use crate::plan::{ExternalClients, Kind, Plan, Workload};
 use crate::runbook::picture::{Component, Host, Topology, draw};
 
 /// The components of a cluster, their connections and the members on each host, as an SVG image.
@@ -61,7 +61,8 @@ pub(super) fn topology(checked: &Checked<'_>, plan: &Plan) -> Topology {
     for (name, watched) in watched {
         // What observes only single endpoints, as a store does with its proxies, is no monitor.
         let mut observers = declarations[name].observers.iter();
-        let is_monitor = observers.any(|observer| !matches!(observer.sees, Observed::Endpoint(_)));
+        let is_monitor =
+            observers.any(|observer| !matches!(observer.scope, ObserverTarget::Endpoint(_)));
         if let Some(component) = drawn.get_mut(name).filter(|_| is_monitor) {
             component.watches = watched.len();
         }
@@ -74,8 +75,8 @@ pub(super) fn topology(checked: &Checked<'_>, plan: &Plan) -> Topology {
         let component = owner.and_then(|owner| drawn.get_mut(*owner));
         if let (Some(port), Some(component)) = (port, component) {
             let from = match &opening.from {
-                Outside::Anyone => "0.0.0.0/0".to_owned(),
-                Outside::Network(network) => network.to_string(),
+                ExternalClients::Anyone => "0.0.0.0/0".to_owned(),
+                ExternalClients::Network(network) => network.to_string(),
             };
             component.open.push((from, port.to_string()));
         }
@@ -103,11 +104,11 @@ fn component(plan: &Plan, name: &Name, declaration: &Declaration, kind: Option<&
     let serving: BTreeSet<&Name> = serving.collect();
     let of_component =
         |workload: &&Workload| &workload.component == name && workload.kind == Kind::Service;
-    let own: Vec<&Workload> = plan.workloads.iter().filter(of_component).collect();
+    let workloads: Vec<&Workload> = plan.workloads.iter().filter(of_component).collect();
     let serves = |workload: &&&Workload| serving.contains(&workload.name);
-    let counted: Vec<&Workload> = match own.iter().any(|workload| serves(&workload)) {
-        true => own.iter().filter(serves).copied().collect(),
-        false => own,
+    let counted: Vec<&Workload> = match workloads.iter().any(|workload| serves(&workload)) {
+        true => workloads.iter().filter(serves).copied().collect(),
+        false => workloads,
     };
     let on_hosts = plan.host_services.iter();
     let on_hosts = on_hosts.filter(|service| &service.component == name);

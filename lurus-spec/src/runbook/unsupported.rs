@@ -3,7 +3,7 @@
 //! In: the unsupported settings of the plans, and phrases. Out: blocks.
 
 use crate::markdown::{Block, Markdown};
-use crate::model::{Omitted, lacking};
+use crate::model::{Omitted, missing_effect};
 use crate::plan::{Plan, Unsupported};
 use crate::runbook::blocks::{heading, sentence};
 use crate::runbook::phrases::Phrases;
@@ -14,12 +14,14 @@ pub(super) fn unsupported(plan: &Plan, phrases: &Phrases) -> Vec<Block> {
     let rows: Vec<Markdown> = rows
         .map(|unsupported| {
             let what = match &unsupported.what {
-                Omitted::Component(name) => (phrases.left_out)(name.as_str()),
-                Omitted::TargetFeature(ability) => phrases.say(&lacking(*ability)).to_owned(),
+                Omitted::Component(name) => (phrases.omitted)(name.as_str()),
+                Omitted::TargetFeature(ability) => {
+                    phrases.localize(&missing_effect(*ability)).to_owned()
+                }
             };
             let what = Markdown::text(what);
-            let said = said(unsupported, phrases);
-            Markdown::written(format!("{what}{}{said}", phrases.colon))
+            let said = render_options(unsupported, phrases);
+            Markdown::raw(format!("{what}{}{said}", phrases.colon))
         })
         .collect();
     if rows.is_empty() {
@@ -27,17 +29,20 @@ pub(super) fn unsupported(plan: &Plan, phrases: &Phrases) -> Vec<Block> {
     }
     vec![
         heading(2, phrases.unsupported),
-        sentence(phrases.unmet_says),
+        sentence(phrases.unmet_intro),
         Block::List(rows),
     ]
 }
 
 /// The options without effect. `settings.txt` says where they are set.
-fn said(unsupported: &Unsupported, phrases: &Phrases) -> Markdown {
-    let options = unsupported.said.iter().filter_map(|said| said.option);
+fn render_options(unsupported: &Unsupported, phrases: &Phrases) -> Markdown {
+    let options = unsupported
+        .said
+        .iter()
+        .filter_map(|unsupported_option| unsupported_option.option);
     let settings: Vec<Markdown> = options.map(Markdown::code).collect();
     if settings.is_empty() {
-        return Markdown::text(phrases.whole);
+        return Markdown::text(phrases.all_settings);
     }
     Markdown::joined(settings, phrases.comma)
 }

@@ -34,10 +34,10 @@ impl Record {
         let changed = new.changed_defaults.iter().filter(|entry| {
             let key = (entry.subject.clone(), entry.default.option.to_owned());
             self.predates(entry.default.since)
-                && self.knows(&entry.subject)
+                && self.has_subject(&entry.subject)
                 && match entry.default.option {
                     ENCRYPTION => self.gets_tls_by_default(entry, new),
-                    _ => !self.said.contains_key(&key) && !new.said.contains_key(&key),
+                    _ => !self.values.contains_key(&key) && !new.values.contains_key(&key),
                 }
         });
         changed.map(Entry::change).collect()
@@ -45,14 +45,14 @@ impl Record {
 
     /// Whether a store of the entry's subject had the old state, and now requires TLS without a statement that says so.
     fn gets_tls_by_default(&self, entry: &Entry, new: &Self) -> bool {
-        new.said.iter().any(|((store, option), said)| {
+        new.values.iter().any(|((store, option), declared)| {
             let had_old_state = || match self.one(store, ENCRYPTION) {
-                None => self.knows(store),
+                None => self.has_subject(store),
                 Some(state) => *store == entry.subject && state == entry.default.before,
             };
             option == ENCRYPTION
                 && [store, &Subject::Cluster].contains(&&entry.subject)
-                && said.iter().all(|said| said.origin.is_none())
+                && declared.iter().all(|declared| declared.origin.is_none())
                 && had_old_state()
         })
     }
@@ -70,8 +70,9 @@ impl Record {
             let parts = version.split(['.', '-']);
             parts.map_while(|part| part.parse().ok()).collect()
         };
-        let own = self.version.as_deref();
-        own.is_some_and(|own| numbers(own) < numbers(release))
+        let recorded_version = self.version.as_deref();
+        recorded_version
+            .is_some_and(|recorded_version| numbers(recorded_version) < numbers(release))
     }
 }
 
@@ -126,7 +127,7 @@ mod tests {
         let new = Record::of(&cluster);
         let mut old = Record::parse(&new.to_string());
         old.version = Some("0.7.0".to_owned());
-        old.said.retain(|(_, option), said| {
+        old.values.retain(|(_, option), said| {
             if option == ENCRYPTION {
                 said[0].value = before.unwrap_or(Encryption::Off).to_string();
             }
@@ -134,11 +135,11 @@ mod tests {
         });
         let changes = old.default_changes(&new).into_iter();
         let changes = changes.filter(|change| change.option == ENCRYPTION);
-        let shown = changes.map(|change| match change.cost {
+        let display = changes.map(|change| match change.cost {
             Some(OptionCost::DataDanger) => format!("{}!", change.subject),
             _ => change.subject.to_string(),
         });
-        Vec::from_iter(shown).join(" ")
+        Vec::from_iter(display).join(" ")
     }
 
     #[test]

@@ -8,20 +8,23 @@ use crate::model::{OptionCost, Upgrade, VersionStep};
 
 impl Record {
     /// Why this image change cannot be rolled back; `None` if it can.
-    pub fn no_way_back(&self, change: &Change) -> Option<&'static str> {
+    pub fn irreversible_reason(&self, change: &Change) -> Option<&'static str> {
         let Subject::Image(name) = &change.subject else {
             return None;
         };
         let (before, after) = change.before.as_ref().zip(change.after.as_ref())?;
-        self.too_far(name, after, before).and_then(irreversible)
+        self.forbidden_upgrade(name, after, before)
+            .and_then(irreversible)
     }
 
     /// Makes each such change a danger, because no revert repairs it.
-    pub(super) fn mark_without_way_back(&self, changes: &mut [Change]) {
+    pub(super) fn mark_irreversible(&self, changes: &mut [Change]) {
         for change in changes {
-            if let Some(why) = self.no_way_back(change) {
+            if let Some(why) = self.irreversible_reason(change) {
                 change.cost = Some(OptionCost::DataDanger);
-                change.instead.get_or_insert_with(|| no_way_back(why));
+                change
+                    .instead
+                    .get_or_insert_with(|| irreversible_reason(why));
             }
         }
     }
@@ -39,7 +42,7 @@ pub(super) fn irreversible(upgrade: &Upgrade) -> Option<&'static str> {
     }
 }
 
-pub(super) fn no_way_back(why: &str) -> String {
+pub(super) fn irreversible_reason(why: &str) -> String {
     format!("no way back, so make a backup first; afterwards, {why}")
 }
 
@@ -59,7 +62,8 @@ mod tests {
             let changes = Record::parse(&before).changes(&now);
             let mut changes = changes.iter();
             changes.any(|change| {
-                now.no_way_back(change).is_some() && change.cost == Some(OptionCost::DataDanger)
+                now.irreversible_reason(change).is_some()
+                    && change.cost == Some(OptionCost::DataDanger)
             })
         };
         assert!(is_final("redis:6.2.14-alpine"));

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Change, ORDERS, Record, Said, Subject, order};
-use crate::component::Detailed;
+use super::{Change, ORDERS, Record, RecordedValue, Subject, order};
+use crate::component::NamedValue;
 use crate::model::OptionCost;
 use crate::model::leaves::Leaf;
 use crate::report::Origin;
@@ -29,29 +29,31 @@ pub fn leaf_changes(old: &Record, new: &Record) -> Vec<Change> {
         changes.extend(inventory_changes(&old.inventory, &new.inventory));
     }
     let old = old.with_hosts(&renamed, new);
-    let keys: BTreeSet<_> = old.said.keys().chain(new.said.keys()).collect();
+    let keys: BTreeSet<_> = old.values.keys().chain(new.values.keys()).collect();
     for key in keys {
         let (subject, name) = key;
         let [before, after] =
-            [&old, new].map(|record| record.said.get(key).map_or(&[][..], Vec::as_slice));
-        let [old_lines, new_lines] =
-            [before, after].map(|all| all.iter().map(|said| (&said.value, &said.leaves)));
+            [&old, new].map(|record| record.values.get(key).map_or(&[][..], Vec::as_slice));
+        let [old_lines, new_lines] = [before, after].map(|all| {
+            all.iter()
+                .map(|declared| (&declared.value, &declared.leaves))
+        });
         if new.unused.contains(subject) || old_lines.eq(new_lines) {
             continue;
         }
-        let option = Compared {
+        let option = OptionDiff {
             subject,
             name,
             before,
             after,
-            priced: &priced,
+            with_costs: &priced,
         };
         let mut found = Vec::new();
         if are_complete || before.is_empty() {
-            found = option.changes(Said::all_leaves);
+            found = option.changes(RecordedValue::all_leaves);
         }
         if found.is_empty() {
-            found = option.changes(Said::line_leaves);
+            found = option.changes(RecordedValue::line_leaves);
         }
         changes.append(&mut found);
     }
@@ -61,7 +63,7 @@ pub fn leaf_changes(old: &Record, new: &Record) -> Vec<Change> {
 
 fn version_change(old: &Record, new: &Record) -> Option<Change> {
     let versions = [old, new].map(|record| record.version.clone());
-    let differs = old.version != new.version && !old.said.is_empty() && !new.said.is_empty();
+    let differs = old.version != new.version && !old.values.is_empty() && !new.values.is_empty();
     differs.then(|| change(&Subject::Cluster, LURUS_VERSION.to_owned(), versions))
 }
 
@@ -101,29 +103,32 @@ fn change(subject: &Subject, option: String, [before, after]: [Option<String>; 2
 }
 
 /// The old and the new settings of one option.
-struct Compared<'r> {
+struct OptionDiff<'r> {
     subject: &'r Subject,
     name: &'r str,
-    before: &'r [Said],
-    after: &'r [Said],
-    priced: &'r [Change],
+    before: &'r [RecordedValue],
+    after: &'r [RecordedValue],
+    with_costs: &'r [Change],
 }
 
 /// A leaf with its setting.
 struct Entry<'r> {
     leaf: Leaf,
-    said: &'r Said,
+    recorded: &'r RecordedValue,
 }
 
 /// The old and the new entry.
 type Pair<'e> = [Option<&'e Entry<'e>>; 2];
 
-impl Compared<'_> {
-    fn changes(&self, leaves: fn(&Said, &str) -> Vec<Leaf>) -> Vec<Change> {
+impl OptionDiff<'_> {
+    fn changes(&self, leaves: fn(&RecordedValue, &str) -> Vec<Leaf>) -> Vec<Change> {
         let sides = [self.before, self.after].map(|all| {
-            let entries = all.iter().flat_map(|said| {
-                let leaves = leaves(said, self.name).into_iter();
-                leaves.map(move |leaf| Entry { leaf, said })
+            let entries = all.iter().flat_map(|declared| {
+                let leaves = leaves(declared, self.name).into_iter();
+                leaves.map(move |leaf| Entry {
+                    leaf,
+                    recorded: declared,
+                })
             });
             Vec::from_iter(entries)
         });
@@ -167,8 +172,8 @@ impl Compared<'_> {
         let values = pair.map(|entry| Some(entry?.leaf.value.clone()));
         let mut change = change(self.subject, path.to_owned(), values);
         change.origin = pair[1].and_then(Entry::origin);
-        let [old, new] = pair.map(|entry| Some(&entry?.said.value));
-        let priced = self.priced.iter().find(|priced| {
+        let [old, new] = pair.map(|entry| Some(&entry?.recorded.value));
+        let priced = self.with_costs.iter().find(|priced| {
             let is_meant = match new {
                 Some(_) => priced.after.as_ref() == new,
                 None => priced.before.as_ref() == old,
@@ -187,7 +192,7 @@ impl Compared<'_> {
             }
         } else if !self.before.is_empty() {
             // The setting's own line is the same, and only that decides what is a danger.
-            let cost = self.after.first().and_then(|said| said.cost);
+            let cost = self.after.first().and_then(|declared| declared.cost);
             change.cost = cost.filter(|cost| *cost != OptionCost::DataDanger);
         }
         change
@@ -199,12 +204,12 @@ impl Entry<'_> {
         self.leaf
             .origin
             .clone()
-            .or_else(|| self.said.origin.clone())
+            .or_else(|| self.recorded.origin.clone())
     }
 
     /// The value without its details in brackets.
     fn name(&self) -> &str {
-        Detailed::parse(&self.leaf.value).name
+        NamedValue::parse(&self.leaf.value).name
     }
 }
 

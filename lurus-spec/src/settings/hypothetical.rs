@@ -1,24 +1,27 @@
 //! Compares two values of one setting, neither of which has to be the described one.
 
-use super::{Change, Record, Said, Subject};
+use super::{Change, Record, RecordedValue, Subject};
 
 /// What would change if an option of `record` went from one value to the other. An empty value means that it is not set.
-pub fn supposed_changes(
+pub fn hypothetical_changes(
     record: &Record,
     subject: &Subject,
     option: &str,
     values: [&str; 2],
 ) -> Vec<Change> {
     let key = (subject.clone(), option.to_owned());
-    let described = record.said.get(&key).and_then(|said| said.first());
+    let described = record
+        .values
+        .get(&key)
+        .and_then(|declared| declared.first());
     let [before, after] = values.map(|value| {
         let mut supposed = record.clone();
-        supposed.said.remove(&key);
+        supposed.values.remove(&key);
         if !value.is_empty() && record.defaults.get(&key) != Some(&value) {
-            supposed.say(subject.clone(), &key.1, value.to_owned(), None);
+            supposed.record(subject.clone(), &key.1, value.to_owned(), None);
         }
-        for Said { cost, .. } in supposed.said.get_mut(&key).into_iter().flatten() {
-            *cost = described.and_then(|said| said.cost);
+        for RecordedValue { cost, .. } in supposed.values.get_mut(&key).into_iter().flatten() {
+            *cost = described.and_then(|declared| declared.cost);
         }
         supposed
     });

@@ -1,7 +1,7 @@
 //! Finds the changes that give existing data an image which cannot read it, or sorts it differently: another value of its pin, or
 //! another pin.
 
-use super::downgrade::{irreversible, no_way_back};
+use super::downgrade::{irreversible, irreversible_reason};
 use super::{Change, Record, Subject};
 use crate::component::Component;
 use crate::literal::Image;
@@ -32,7 +32,7 @@ impl Store {
 
     /// The rule that forbids a step to or from an image of `.image(…)`. Its tag only counts if its name is that of the program: a
     /// team's own build may have any numbers.
-    fn too_far(&self, before: &Image, after: &Image) -> Option<&'static Upgrade> {
+    fn forbidden_upgrade(&self, before: &Image, after: &Image) -> Option<&'static Upgrade> {
         let forbids = |upgrade: &&Upgrade| {
             let is_program =
                 |image: &Image| program(image).trim_end_matches("-server") == upgrade.image;
@@ -44,14 +44,14 @@ impl Store {
     }
 
     fn danger(&self, old: (&str, &Image), new: (&str, &Image)) -> Option<String> {
-        if let Some(upgrade) = self.too_far(old.1, new.1) {
+        if let Some(upgrade) = self.forbidden_upgrade(old.1, new.1) {
             return Some(upgrade.instead.to_owned());
         }
         if self.is_collating {
             return collation_danger(old, new);
         }
-        if let Some(why) = self.too_far(new.1, old.1).and_then(irreversible) {
-            return Some(no_way_back(why));
+        if let Some(why) = self.forbidden_upgrade(new.1, old.1).and_then(irreversible) {
+            return Some(irreversible_reason(why));
         }
         (program(old.1) != program(new.1)).then(|| {
             format!(
@@ -81,11 +81,16 @@ pub fn is_unreadable(record: &Record, change: &Change) -> bool {
 
 impl Record {
     /// The upgrade rule that forbids the step from one image pin to another.
-    pub fn too_far(&self, image: &str, before: &str, after: &str) -> Option<&'static Upgrade> {
+    pub fn forbidden_upgrade(
+        &self,
+        image: &str,
+        before: &str,
+        after: &str,
+    ) -> Option<&'static Upgrade> {
         let of_stores = self.stores.iter().find_map(|(component, store)| {
             self.pin_of(component, store.default)
                 .filter(|(name, _)| *name == image)?;
-            store.too_far(&before.parse().ok()?, &after.parse().ok()?)
+            store.forbidden_upgrade(&before.parse().ok()?, &after.parse().ok()?)
         });
         let mut upgrades = self.upgrades.iter().copied();
         of_stores.or_else(|| {
@@ -140,12 +145,12 @@ impl Record {
     /// The name and the image of a component's pin; `None` if the record lacks the component or the pin.
     fn pin_of<'r>(&'r self, component: &Subject, default: &'r str) -> Option<(&'r str, Image)> {
         let value = |subject: Subject, option: &str| {
-            let said = self.said.get(&(subject, option.to_owned()))?;
-            Some(said.first()?.value.as_str())
+            let declared = self.values.get(&(subject, option.to_owned()))?;
+            Some(declared.first()?.value.as_str())
         };
         let name = value(component.clone(), IMAGE).unwrap_or(default);
         let image = value(Subject::Image(name.to_owned()), "")?.parse().ok()?;
-        self.knows(component).then_some((name, image))
+        self.has_subject(component).then_some((name, image))
     }
 }
 
@@ -246,7 +251,7 @@ mod tests {
                 if let Some((danger, reason)) = danger.zip(reason) {
                     assert!(case.contains(reason), "{case}");
                     let is_refused = match old == new {
-                        true => now.too_far(new, before, after).is_some(),
+                        true => now.forbidden_upgrade(new, before, after).is_some(),
                         false => is_unreadable(&now, danger),
                     };
                     let can_be_allowed = ["may be another", "no way back"].contains(&reason);

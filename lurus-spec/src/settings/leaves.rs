@@ -3,7 +3,7 @@
 
 use std::fmt;
 
-use super::Said;
+use super::RecordedValue;
 use crate::model::leaves::{Leaf, Leaves};
 use crate::product::common::secrets::redaction::without_secrets;
 use crate::yaml::Node;
@@ -28,7 +28,7 @@ const KEYED: &[(&str, &str)] = &[
     ("writes_up_to", ", "),
 ];
 
-impl Said {
+impl RecordedValue {
     /// Keeps these leaves, unless the setting's own line says the same.
     pub(super) fn detail(&mut self, option: &str, add: &dyn Fn(&mut Leaves)) {
         let mut leaves = Leaves::collect(option, add);

@@ -1,13 +1,13 @@
 //! What stays in a running program after a change of the description. In: all old and all new values of an option. Out: which
 //! old value became which new one, and what becomes of a value that is gone.
 
-use super::{Said, missing};
-use crate::component::{Detailed, Leftover};
+use super::{RecordedValue, missing};
+use crate::component::{Leftover, NamedValue};
 
-impl Said {
+impl RecordedValue {
     /// The value without details in brackets: `USAGE` of `USAGE (usage.>, 3 replicas, 1GiB)`.
     fn name(&self) -> &str {
-        Detailed::parse(&self.value).name
+        NamedValue::parse(&self.value).name
     }
 }
 
@@ -15,25 +15,28 @@ impl Leftover {
     /// What becomes of an old value, if the new one does not have its name.
     pub(super) fn of(
         &self,
-        before: &Said,
-        after: Option<&Said>,
-        described: &[Said],
+        before: &RecordedValue,
+        after: Option<&RecordedValue>,
+        described: &[RecordedValue],
     ) -> Option<String> {
         if after.is_some_and(|after| after.name() == before.name()) {
             return None;
         }
-        let described: Vec<&str> = described.iter().map(|said| said.value.as_str()).collect();
-        Some((self.told)(&before.value, &described))
+        let described: Vec<&str> = described
+            .iter()
+            .map(|declared| declared.value.as_str())
+            .collect();
+        Some((self.advice)(&before.value, &described))
     }
 }
 
 /// The old and the new value of each difference. Values with the same name belong together. The others do so in their order, if
 /// one may replace the other.
 pub(super) fn pairs<'a>(
-    before: &'a [Said],
-    after: &'a [Said],
+    before: &'a [RecordedValue],
+    after: &'a [RecordedValue],
     may_replace: bool,
-) -> Vec<(Option<&'a Said>, Option<&'a Said>)> {
+) -> Vec<(Option<&'a RecordedValue>, Option<&'a RecordedValue>)> {
     let (mut gone, mut come) = (missing(before, after), missing(after, before));
     let mut pairs = Vec::new();
     gone.retain(|old| {

@@ -6,15 +6,15 @@ use super::{Record, Subject};
 use crate::report::{Diagnostic, Origin};
 
 /// The paths of the settings that are written at each place.
-pub(crate) struct Places<'r>(BTreeMap<Origin, BTreeSet<(&'r Subject, String)>>);
+pub(crate) struct PathsByOrigin<'r>(BTreeMap<Origin, BTreeSet<(&'r Subject, String)>>);
 
-impl<'r> Places<'r> {
+impl<'r> PathsByOrigin<'r> {
     pub(crate) fn of(record: &'r Record) -> Self {
         let mut places: BTreeMap<Origin, BTreeSet<_>> = BTreeMap::new();
-        for ((subject, option), all) in &record.said {
-            for said in all {
-                for leaf in said.all_leaves(option) {
-                    if let Some(origin) = leaf.origin.or_else(|| said.origin.clone()) {
+        for ((subject, option), all) in &record.values {
+            for declared in all {
+                for leaf in declared.all_leaves(option) {
+                    if let Some(origin) = leaf.origin.or_else(|| declared.origin.clone()) {
                         places
                             .entry(origin)
                             .or_default()

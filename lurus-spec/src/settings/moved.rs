@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::{Record, Subject};
 use crate::literal::{HostName, Ip, Name};
 use crate::localization::Words;
-use crate::plan::{Cost, Member, Plan, Remembered, Workload};
+use crate::plan::{Cost, Member, Plan, StoredPeers, Workload};
 
 /// An address of a host, as the record has it.
 pub(super) fn print_address(ip: Ip, network: &str) -> String {
@@ -24,7 +24,7 @@ impl Record {
     pub fn moved(&self, new: &Self, plan: &Plan) -> BTreeMap<HostName, BTreeMap<Name, Cost>> {
         let mut moved: BTreeMap<HostName, BTreeMap<Name, Cost>> = BTreeMap::new();
         for workload in &plan.workloads {
-            let Some(remembered) = &workload.remembered else {
+            let Some(remembered) = &workload.stored_peers else {
                 continue;
             };
             let members = workload.members.iter();
@@ -34,8 +34,9 @@ impl Record {
                 .collect();
             let can_spare = workload.members.len().saturating_sub(1) / 2;
             for (member, [before, after]) in &others {
-                let told = |words: &Words| {
-                    words.map(|text| text.replace("OLD_PEER", before).replace("NEW_PEER", after))
+                let told = |localized: &Words| {
+                    localized
+                        .map(|text| text.replace("OLD_PEER", before).replace("NEW_PEER", after))
                 };
                 let cost = match &remembered.at_once {
                     Some(lost) if others.len() > can_spare => Cost::DataDanger(told(lost)),
@@ -53,7 +54,7 @@ impl Record {
         &self,
         new: &Self,
         workload: &Workload,
-        remembered: &Remembered,
+        remembered: &StoredPeers,
         member: &Member,
     ) -> Option<[String; 2]> {
         let component = Subject::Component(workload.component.to_string());
@@ -62,12 +63,12 @@ impl Record {
         let network = network.or_else(|| self.one(&Subject::Cluster, "network"));
         let network = network.unwrap_or(member.network.as_str());
         let host = (Subject::Host(member.host.to_string()), "address".to_owned());
-        let addresses = self.said.get(&host)?.iter();
-        let mut addresses = addresses.filter_map(|said| read_address(&said.value));
+        let addresses = self.values.get(&host)?.iter();
+        let mut addresses = addresses.filter_map(|declared| read_address(&declared.value));
         let (before, _) = addresses.find(|(_, on)| *on == network)?;
         let port = member.port(&remembered.port)?.to_string();
-        let said = [self, new].map(|record| record.one(&component, option));
-        let before_port = match said {
+        let declared = [self, new].map(|record| record.one(&component, option));
+        let before_port = match declared {
             [before, after] if before == after => port.clone(),
             [before, _] => before.map_or_else(|| usual.to_string(), str::to_owned),
         };
@@ -80,7 +81,7 @@ impl Record {
     /// The value of an option that is set once.
     pub(super) fn one(&self, subject: &Subject, option: &str) -> Option<&str> {
         let key = (subject.clone(), option.to_owned());
-        Some(self.said.get(&key)?.first()?.value.as_str())
+        Some(self.values.get(&key)?.first()?.value.as_str())
     }
 }
 

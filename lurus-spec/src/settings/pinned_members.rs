@@ -16,7 +16,7 @@ pub(super) fn option(member: &Name) -> String {
 }
 
 /// The host on which a pass keeps this member.
-pub fn held_on<'r>(record: &'r Record, component: &Name, member: &Name) -> Option<&'r str> {
+pub fn pinned_host<'r>(record: &'r Record, component: &Name, member: &Name) -> Option<&'r str> {
     record.one(&Subject::Component(component.to_string()), &option(member))
 }
 
@@ -28,7 +28,7 @@ pub fn hold(cluster: &mut Cluster, component: &Name, member: &Name, host: &Host)
     }
     // Handles are constants in descriptions, and a command makes only a few.
     let handle = HostRef::new(host.name.to_string().leak());
-    let held = cluster.held.entry(component.clone());
+    let held = cluster.pinned.entry(component.clone());
     held.or_default().insert(member.clone(), handle);
     cluster.is_variant = true;
 }

@@ -21,14 +21,20 @@ impl Record {
 
     /// The hosts that the other record does not have, each with its addresses before its name.
     fn hosts_without(&self, other: &Self) -> Vec<(BTreeSet<&str>, &str)> {
-        let hosts = self.said.iter().filter_map(|((subject, option), said)| {
-            let Subject::Host(name) = subject else {
-                return None;
-            };
-            let addresses: BTreeSet<&str> = said.iter().map(|said| said.value.as_str()).collect();
-            let is_meant = option == "address" && !other.knows(subject);
-            is_meant.then_some((addresses, name.as_str()))
-        });
+        let hosts = self
+            .values
+            .iter()
+            .filter_map(|((subject, option), declared)| {
+                let Subject::Host(name) = subject else {
+                    return None;
+                };
+                let addresses: BTreeSet<&str> = declared
+                    .iter()
+                    .map(|declared| declared.value.as_str())
+                    .collect();
+                let is_meant = option == "address" && !other.has_subject(subject);
+                is_meant.then_some((addresses, name.as_str()))
+            });
         hosts.collect()
     }
 
@@ -42,8 +48,8 @@ impl Record {
     }
 
     fn has(&self, key: &(Subject, String), value: &str) -> bool {
-        let mut said = self.said.get(key).into_iter().flatten();
-        said.any(|said| said.value == value)
+        let mut declared = self.values.get(key).into_iter().flatten();
+        declared.any(|declared| declared.value == value)
     }
 
     /// This old record with the new names of hosts, wherever the new one has them.
@@ -53,9 +59,9 @@ impl Record {
             return old;
         }
         let called = |name: &str| renamed.get(name).map_or(name, String::as_str).to_owned();
-        old.said = std::mem::take(&mut old.said)
+        old.values = std::mem::take(&mut old.values)
             .into_iter()
-            .map(|((subject, option), mut said)| {
+            .map(|((subject, option), mut declared)| {
                 let subject = match &subject {
                     Subject::Host(name) => Subject::Host(called(name)),
                     Subject::Cluster
@@ -64,15 +70,15 @@ impl Record {
                     | Subject::Network(_) => subject,
                 };
                 let key = (subject, option);
-                for said in &mut said {
-                    let names: Vec<String> = said.value.split(", ").map(called).collect();
+                for declared in &mut declared {
+                    let names: Vec<String> = declared.value.split(", ").map(called).collect();
                     let value = names.join(", ");
                     // Other texts may have the same word.
                     if key.1 == "on" || new.has(&key, &value) {
-                        said.value = value;
+                        declared.value = value;
                     }
                 }
-                (key, said)
+                (key, declared)
             })
             .collect();
         old
@@ -98,10 +104,10 @@ impl Record {
         let cluster = cluster.map(|(before, after)| named(Subject::Cluster, before, after));
         let hosts = renamed.iter().map(|(before, after)| {
             let subject = Subject::Host(after.clone());
-            let addresses = new.said.get(&(subject.clone(), "address".to_owned()));
+            let addresses = new.values.get(&(subject.clone(), "address".to_owned()));
             let address = addresses.and_then(|addresses| addresses.first());
             Change {
-                origin: address.and_then(|said| said.origin.clone()),
+                origin: address.and_then(|declared| declared.origin.clone()),
                 instead: Some(format!("it has the same addresses and members, so it is treated as the same machine; before you copy its files, make sure that `ssh {after}` reaches it; its metrics start new series under that name")),
                 ..named(subject, before, after)
             }

@@ -2,14 +2,15 @@
 
 use super::moved::read_address;
 use super::{Record, Subject};
-use crate::plan::{Cost, Member, MemberSteps, MostMembers, Steps, Workload};
+use crate::plan::{Cost, Member, MemberSteps, ResizeLimit, Steps, Workload};
 
 /// The values that a description has for an option.
 pub fn recorded<'r>(record: &'r Record, subject: &Subject, option: &str) -> Vec<&'r str> {
-    let said = record.said.get(&(subject.clone(), option.to_owned()));
-    said.into_iter()
+    let declared = record.values.get(&(subject.clone(), option.to_owned()));
+    declared
+        .into_iter()
         .flatten()
-        .map(|said| said.value.as_str())
+        .map(|declared| declared.value.as_str())
         .collect()
 }
 
@@ -22,7 +23,7 @@ impl Record {
         let component = Subject::Component(workload.component.to_string());
         let resizing = workload.resizing.as_ref();
         let joining = resizing.and_then(|resizing| resizing.joining.as_ref());
-        let joining = joining.filter(|_| self.knows(&component))?;
+        let joining = joining.filter(|_| self.has_subject(&component))?;
         let new = workload.members.len();
         let new = new.saturating_sub(self.members_of(workload));
         Some(self.steps(workload, joining, new))
@@ -43,11 +44,11 @@ impl Record {
             .filter_map(|(index, host)| {
                 let like = workload.members.first()?;
                 let addresses = self
-                    .said
+                    .values
                     .get(&(Subject::Host(host.to_owned()), "address".to_owned()))?;
                 let mut addresses = addresses
                     .iter()
-                    .filter_map(|said| read_address(&said.value));
+                    .filter_map(|declared| read_address(&declared.value));
                 let (address, _) =
                     addresses.find(|(_, network)| *network == like.network.as_str())?;
                 Some(Member {
@@ -66,22 +67,22 @@ impl Record {
         let mut placed = self
             .subjects()
             .filter_map(|subject| self.one(subject, "on"));
-        placed.any(|hosts| hosts.split(", ").any(|own| own == host))
+        placed.any(|hosts| hosts.split(", ").any(|name| name == host))
     }
 
     /// The steps for the member with this number, which is no longer described while others of its group are; `None` if the
     /// component does not say what becomes of its data.
-    pub fn left(&self, workload: &Workload, number: usize) -> Option<Cost> {
+    pub fn removal_cost(&self, workload: &Workload, number: usize) -> Option<Cost> {
         let resizing = workload.resizing.as_ref()?;
         // The last members leave. One with a lower number is on another host now, where its data is not.
-        let gone = number.checked_sub(workload.members.len())?;
-        (gone > 0).then(|| self.steps(workload, &resizing.leaving, gone))
+        let removed = number.checked_sub(workload.members.len())?;
+        (removed > 0).then(|| self.steps(workload, &resizing.leaving, removed))
     }
 
     fn steps(&self, workload: &Workload, steps: &MemberSteps, members: usize) -> Cost {
         let component = &Subject::Component(workload.component.to_string());
         match &steps.most {
-            Some((most, otherwise)) if members > self.most(component, *most) => {
+            Some((max, otherwise)) if members > self.max_members(component, *max) => {
                 Cost::DataDanger(otherwise.clone())
             }
             Some(_) | None if workload.membership.remove.is_some() => {
@@ -91,13 +92,15 @@ impl Record {
         }
     }
 
-    fn most(&self, component: &Subject, most: MostMembers) -> usize {
-        match most {
-            MostMembers::Count(count) => count,
-            MostMembers::ForEach(option, members) => {
-                let said = self.one(component, option);
-                let said: usize = said.and_then(|said| said.parse().ok()).unwrap_or(0);
-                said.saturating_mul(members)
+    fn max_members(&self, component: &Subject, max: ResizeLimit) -> usize {
+        match max {
+            ResizeLimit::Count(count) => count,
+            ResizeLimit::ForEach(option, members) => {
+                let declared = self.one(component, option);
+                let declared: usize = declared
+                    .and_then(|declared| declared.parse().ok())
+                    .unwrap_or(0);
+                declared.saturating_mul(members)
             }
         }
     }

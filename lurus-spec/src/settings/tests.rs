@@ -107,12 +107,12 @@ fn a_component_of_another_kind_does_not_find_its_data() {
     let mut after = cluster();
     after.add(Etcd::new("queue").on(NODES));
     let changes = Record::of(&before).changes(&Record::of(&after));
-    let said: Vec<_> = changes
+    let descriptions: Vec<_> = changes
         .iter()
         .map(|change| (change.to_string(), change.cost))
         .collect();
     let expected = ("queue nats → etcd".to_owned(), Some(OptionCost::DataDanger));
-    assert_eq!(said, [expected]);
+    assert_eq!(descriptions, [expected]);
 }
 
 #[test]
@@ -190,21 +190,22 @@ fn left(leftover: Leftover, before: &str, after: &str) -> Vec<(String, Option<Op
     let key = (component, leftover.option.to_owned());
     new.leftovers.insert(key, leftover);
     let changes = Record::parse(before).changes(&new).into_iter();
-    let said = changes.map(|change| {
+    let descriptions = changes.map(|change| {
         let instead = change.instead.as_deref();
         let instead = instead.map_or_default(|instead| format!("; {instead}"));
         (format!("{change}{instead}"), change.cost)
     });
-    said.collect()
+    descriptions.collect()
 }
 
 #[test]
 fn what_stays_is_told_with_what_is_described_now() {
-    let told = |gone: &str, now: &[&str]| format!("{gone} stays beside {}", now.join(" and "));
+    let advice =
+        |removed: &str, now: &[&str]| format!("{removed} stays beside {}", now.join(" and "));
     let user = Leftover {
         option: "user",
         has_data: false,
-        told,
+        advice,
     };
     let before = "component a user = \"anna\"\ncomponent a user = \"bob\"\n";
     let after = "component a user = \"bob (reads x)\"\ncomponent a user = \"eve\"\n";
@@ -220,7 +221,7 @@ fn what_stays_is_told_with_what_is_described_now() {
     let stream = Leftover {
         option: "stream",
         has_data: true,
-        told,
+        advice,
     };
     let [before, after] =
         ["OLD (x)", "NEW (x)"].map(|it| format!("component a stream = \"{it}\"\n"));
@@ -235,34 +236,37 @@ fn a_host_with_the_same_addresses_and_members_only_has_another_name() {
     cluster.add(Nats::new("nats").on(NODES));
     let now = Record::of(&cluster);
     let text = now.to_string().replace("node-3", "old");
-    let said = |before: &str| {
+    let descriptions = |before: &str| {
         let changes = Record::parse(before).changes(&now);
-        let said = changes.iter().map(Change::to_string);
-        said.collect::<Vec<String>>()
+        let descriptions = changes.iter().map(Change::to_string);
+        descriptions.collect::<Vec<String>>()
     };
-    assert_eq!(said(&text), ["host node-3 name old → node-3"]);
+    assert_eq!(descriptions(&text), ["host node-3 name old → node-3"]);
     let other = ["nats on: node-3 added; old gone"];
     // Its members have changed places, or it is at another address.
     assert_eq!(
-        said(&text.replace("node-1, node-2, old", "old, node-1, node-2")),
+        descriptions(&text.replace("node-1, node-2, old", "old, node-1, node-2")),
         other
     );
     let address = "host old address = \"";
     assert!(text.contains(address), "{text}");
-    assert_eq!(said(&text.replace(address, &format!("{address}1"))), other);
+    assert_eq!(
+        descriptions(&text.replace(address, &format!("{address}1"))),
+        other
+    );
 }
 
 #[test]
 fn another_name_of_the_cluster_is_a_change() {
     let now = Record::of(&cluster());
-    let said = |name: &str| {
+    let descriptions = |name: &str| {
         let before = format!("# {}\n{now}", header(&name.parse().unwrap()));
         let changes = Record::parse(&before).changes(&now);
-        let said = changes.iter().map(Change::to_string);
-        said.collect::<Vec<String>>()
+        let descriptions = changes.iter().map(Change::to_string);
+        descriptions.collect::<Vec<String>>()
     };
-    assert_eq!(said("shop"), ["the cluster name shop → test"]);
-    assert!(said("test").is_empty());
+    assert_eq!(descriptions("shop"), ["the cluster name shop → test"]);
+    assert!(descriptions("test").is_empty());
 }
 
 #[test]

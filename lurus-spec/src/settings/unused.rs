@@ -43,7 +43,7 @@ impl Record {
         self.unused = unused
             .map(|pin| Subject::Image(pin.name.to_string()))
             .collect();
-        self.said
+        self.values
             .retain(|(subject, _), _| !self.unused.contains(subject));
         self
     }

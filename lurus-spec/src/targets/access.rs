@@ -16,7 +16,7 @@ pub enum Access<'a> {
     /// Runs a command in it, which reads the operator's input.
     Exec {
         /// The command, word by word.
-        words: &'a [Text],
+        argv: &'a [Text],
         /// Whether the command gets a terminal.
         terminal: bool,
     },
@@ -37,9 +37,12 @@ impl Access<'_> {
             Self::Log { lines, follow } => {
                 format!("docker logs {} {container}", tail(lines, follow))
             }
-            Self::Exec { words, terminal } => {
-                let words = shell::line(words.iter().map(|word| word.resolve(fill)));
-                format!("docker exec {} {container} {words}", input(terminal))
+            Self::Exec {
+                argv: args,
+                terminal,
+            } => {
+                let args = shell::line(args.iter().map(|word| word.resolve(fill)));
+                format!("docker exec {} {container} {args}", input(terminal))
             }
             Self::Probe => format!("docker top {container}"),
         }

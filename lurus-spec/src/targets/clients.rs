@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::file_tree::File;
 use crate::literal::Name;
-use crate::plan::{Floating, Index, Member, Plan, Symbol, Text, Whose};
+use crate::plan::{FloatingIp, Index, Member, Plan, Symbol, SymbolSubject, Text};
 use crate::yaml::{Node, map, seq};
 
 pub(super) const CLIENTS: &str = "clients.json";
@@ -17,13 +17,13 @@ pub(super) fn clients(
     plan: &Plan,
     index: &Index<'_>,
     fill: &dyn Fn(&Member, &Symbol) -> String,
-    floating: &[Floating],
+    floating: &[FloatingIp],
 ) -> File {
     let filled = |text: &str| {
-        Text::fill(text, |symbol| match symbol.whose() {
-            Whose::Secret(secret, spelling) => spelling.variable(secret).to_string(),
-            Whose::Named(name, _) => fill(index.named(name).1, symbol),
-            Whose::Own => {
+        Text::fill(text, |symbol| match symbol.subject() {
+            SymbolSubject::Secret(secret, spelling) => spelling.variable(secret).to_string(),
+            SymbolSubject::Named(name, _) => fill(index.named(name).1, symbol),
+            SymbolSubject::Current => {
                 unreachable!("a contract belongs to no member, but names {symbol:?}")
             }
         })

@@ -7,11 +7,11 @@
 use std::collections::BTreeSet;
 
 use crate::file_tree::{File, header};
-use crate::plan::{Symbol, Text, Whose};
-use crate::targets::compose::Deployed;
+use crate::plan::{Symbol, SymbolSubject, Text};
+use crate::targets::compose::DeployedMember;
 use crate::yaml::document;
 
-impl Deployed<'_> {
+impl DeployedMember<'_> {
     /// The files of the workload, as this member sees the cluster. Values that differ between members of one host are left out.
     /// Empty if the workload is not an application, or if the description does not want them.
     pub(super) fn connections(&self) -> Vec<(String, File)> {
@@ -54,18 +54,20 @@ impl Deployed<'_> {
         if value.chars().all(plain) {
             return value;
         }
-        let escaped = text.resolve_with(escaped, |symbol| match symbol.whose() {
-            Whose::Secret(..) => self.referred(symbol),
-            Whose::Own | Whose::Named(..) => escaped(&self.referred(symbol)),
+        let escaped = text.resolve_with(escaped, |symbol| match symbol.subject() {
+            SymbolSubject::Secret(..) => self.referred(symbol),
+            SymbolSubject::Current | SymbolSubject::Named(..) => escaped(&self.referred(symbol)),
         });
         format!("\"{escaped}\"")
     }
 
     /// The value of a symbol; for a secret, a reference to its variable.
     fn referred(&self, symbol: &Symbol) -> String {
-        match symbol.whose() {
-            Whose::Secret(secret, spelling) => format!("${{{}}}", spelling.variable(secret)),
-            Whose::Own | Whose::Named(..) => (self.fill)(self.member, symbol),
+        match symbol.subject() {
+            SymbolSubject::Secret(secret, spelling) => {
+                format!("${{{}}}", spelling.variable(secret))
+            }
+            SymbolSubject::Current | SymbolSubject::Named(..) => (self.fill)(self.member, symbol),
         }
     }
 }

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::literal::Name;
 use crate::model::{Encryption, Identity};
-use crate::plan::{Act, Order, Plan, Workload};
+use crate::plan::{MemberAction, MemberCommand, Plan, Workload};
 use crate::targets::client_auth::{CLIENT_AUTH, client_auth};
 use crate::targets::compose::Container;
 use crate::targets::{Target, shell};
@@ -40,20 +40,20 @@ pub fn of_pods(plan: &Plan) -> String {
 }
 
 /// One line of what these commands printed.
-struct Running<'p> {
+struct RunningState<'p> {
     group: &'p Workload,
     state: Encryption,
     authenticates_clients: bool,
 }
 
-fn running<'p>(plan: &'p Plan, answer: &str) -> Vec<Running<'p>> {
+fn running<'p>(plan: &'p Plan, answer: &str) -> Vec<RunningState<'p>> {
     let members = plan.members().map(|(group, member)| (&member.name, group));
     let groups = plan.workloads.iter().map(|group| (&group.name, group));
     let named = members.chain(groups);
     let named: BTreeMap<&str, _> = named.map(|(name, group)| (name.as_str(), group)).collect();
     let lines = answer.lines().filter_map(|line| {
         let mut words = line.split_whitespace();
-        Some(Running {
+        Some(RunningState {
             group: named.get(words.next()?).copied()?,
             state: words
                 .next()
@@ -96,7 +96,7 @@ pub fn clients_before_authentication(plan: &Plan, answer: &str) -> Plan {
 /// Reads the states from what these commands printed.
 pub fn states(plan: &Plan, answer: &str) -> States {
     let mut of_groups: BTreeMap<(&Name, &Name), BTreeSet<Encryption>> = BTreeMap::new();
-    for Running { group, state, .. } in running(plan, answer) {
+    for RunningState { group, state, .. } in running(plan, answer) {
         if plan.encrypted.contains_key(&group.component) {
             let key = (&group.component, &group.name);
             of_groups.entry(key).or_default().insert(state);
@@ -117,10 +117,10 @@ pub fn states(plan: &Plan, answer: &str) -> States {
 }
 
 /// The command of an order, followed by that of its lookup and the pattern, if it has one.
-pub fn ordered(target: &dyn Target, plan: &Plan, order: &Order) -> Vec<String> {
-    let typed = |words: &Vec<String>| {
+pub fn ordered(target: &dyn Target, plan: &Plan, order: &MemberCommand) -> Vec<String> {
+    let typed = |args: &Vec<String>| {
         let (_, member) = plan.member(&order.member)?;
-        target.command(plan, member, &Act::Run(words.clone()))
+        target.command(plan, member, &MemberAction::Run(args.clone()))
     };
     let lookup = order.lookup.iter();
     let lookup = lookup.flat_map(|lookup| [typed(&lookup.command), Some(lookup.line.clone())]);

@@ -8,7 +8,7 @@ use crate::literal::Name;
 use crate::plan::{Body, Symbol};
 
 /// The text of a member's file; `fill` gives the values of its symbols.
-pub(super) fn written(cluster: &Name, body: &Body, fill: impl Fn(&Symbol) -> String) -> String {
+pub(super) fn render_file(cluster: &Name, body: &Body, fill: impl Fn(&Symbol) -> String) -> String {
     let header = header(cluster);
     let mut text = match body {
         Body::Lines(_) | Body::Yaml(_) => format!("# {header}\n"),
@@ -36,7 +36,7 @@ mod tests {
     #[test]
     fn each_format_says_in_its_own_way_where_it_comes_from() {
         let check = |body: Body, expected: &str| {
-            let text = written(&name!("shop"), &body, |_| "9000".to_owned());
+            let text = render_file(&name!("shop"), &body, |_| "9000".to_owned());
             assert_eq!(text.replace(&header(&name!("shop")), "HEADER"), expected);
         };
         let text = || format!("port {}\n", Symbol::OwnIndex).into();

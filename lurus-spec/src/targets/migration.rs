@@ -2,7 +2,7 @@
 
 use crate::file_tree::digest;
 use crate::plan::{Container, Plan, Text, Workload};
-use crate::targets::BookStep;
+use crate::targets::RunbookStep;
 
 /// The word in the label that members carry for their migration, and in the names of what runs it.
 pub(super) const MIGRATION: &str = "migration";
@@ -16,9 +16,9 @@ pub(super) fn command_digest(workload: &Workload, container: &Container) -> Opti
 }
 
 /// A digest of a command that is the same for all members.
-pub(super) fn words_digest<'w>(words: impl IntoIterator<Item = &'w Text>) -> String {
-    let words = Vec::from_iter(words.into_iter().map(Text::tokens));
-    digest(words.join("\0").as_bytes())[..16].to_owned()
+pub(super) fn words_digest<'w>(args: impl IntoIterator<Item = &'w Text>) -> String {
+    let args = Vec::from_iter(args.into_iter().map(Text::tokens));
+    digest(args.join("\0").as_bytes())[..16].to_owned()
 }
 
 /// The name of the script, in the folder of a target or of a host.
@@ -27,10 +27,13 @@ pub(super) fn script(workload: &Workload) -> String {
 }
 
 /// The runbook's step for those who deploy by hand; `None` if the cluster has no migration. `command` runs the script of a workload.
-pub(super) fn by_hand(plan: &Plan, command: impl Fn(&Workload) -> String) -> Option<BookStep> {
+pub(super) fn manual_step(
+    plan: &Plan,
+    command: impl Fn(&Workload) -> String,
+) -> Option<RunbookStep> {
     let lines: Vec<String> = plan.migrations().map(|(own, _)| command(own)).collect();
     (!lines.is_empty()).then(|| {
-        BookStep::new(
+        RunbookStep::new(
             "If you deploy by hand, run each migration once its stores are ready, and before you start or change anything with \
              its image. Stop if it fails. If your connection breaks, it keeps running, and the same command waits for it:",
             "手动部署时，先等存储就绪，再运行各迁移，之后才能启动或变更使用同一镜像的成员。迁移失败时不要继续。\

@@ -36,13 +36,13 @@ use crate::component::{Check, Rule};
 use crate::file_tree::FileTree;
 use crate::localization::Words;
 use crate::model::Upgrade;
-use crate::plan::{Act, Cost, Member, Plan, Platform, Text};
+use crate::plan::{Cost, Member, MemberAction, Plan, Platform, Text};
 use crate::report::Report;
 
 pub use access::Access;
-pub use nftables::Admitted;
-pub use persistent_volumes::Kept;
-pub use tls::{Holder, Names, holders};
+pub use nftables::AllowedCallers;
+pub use persistent_volumes::PersistentVolumes;
+pub use tls::{CertificateHolder, Names, holders};
 
 /// A platform that can run a plan: its properties, and how it writes the files.
 pub trait Target: Platform {
@@ -50,11 +50,11 @@ pub trait Target: Platform {
     fn summary(&self) -> Words;
 
     /// How to start the cluster on it, step by step, for the book.
-    fn start(&self, plan: &Plan) -> Vec<BookStep>;
+    fn start(&self, plan: &Plan) -> Vec<RunbookStep>;
 
     /// How to change the addresses of hosts while everything keeps running, step by step, for the book. Empty if members are
     /// addressed by name.
-    fn moves(&self, _plan: &Plan) -> Vec<BookStep> {
+    fn moves(&self, _plan: &Plan) -> Vec<RunbookStep> {
         Vec::new()
     }
 
@@ -65,17 +65,17 @@ pub trait Target: Platform {
     }
 
     /// The command that an operator types in the root of the repository to act on a member; `None` if this target cannot do it.
-    fn command(&self, plan: &Plan, member: &Member, act: &Act) -> Option<String>;
+    fn command(&self, plan: &Plan, member: &Member, act: &MemberAction) -> Option<String>;
 
     /// The commands for all acts of one step, in order. A target that can do the same to several members at once has fewer
     /// commands than there are acts.
-    fn commands(&self, plan: &Plan, acts: &[(&Member, &Act)]) -> Vec<String> {
+    fn commands(&self, plan: &Plan, acts: &[(&Member, &MemberAction)]) -> Vec<String> {
         each(acts, |member, act| self.command(plan, member, act))
     }
 
     /// The command that runs these words of a workload in one of its members, for a program that asks again and again; `None` if
     /// this target cannot.
-    fn asks(&self, _plan: &Plan, _member: &Member, _words: &[Text]) -> Option<String> {
+    fn query_command(&self, _plan: &Plan, _member: &Member, _words: &[Text]) -> Option<String> {
         None
     }
 
@@ -121,7 +121,7 @@ pub trait Target: Platform {
     ///
     /// # Errors
     /// The reason why the file cannot be read. It may have been edited by hand.
-    fn kept(&self, path: &str, text: &str) -> Result<Kept, String>;
+    fn read_storage(&self, path: &str, text: &str) -> Result<PersistentVolumes, String>;
 }
 
 fn check_rules(rules: &[Rule], plan: &Plan) -> Report {
@@ -137,8 +137,8 @@ fn check_rules(rules: &[Rule], plan: &Plan) -> Report {
 
 /// A command for each act that the target can do.
 fn each(
-    acts: &[(&Member, &Act)],
-    command: impl Fn(&Member, &Act) -> Option<String>,
+    acts: &[(&Member, &MemberAction)],
+    command: impl Fn(&Member, &MemberAction) -> Option<String>,
 ) -> Vec<String> {
     let acts = acts.iter();
     acts.filter_map(|(member, act)| command(member, act))
@@ -158,14 +158,14 @@ pub enum SecretCopies {
 
 /// Something to do on a command line, in the root of the repository.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct BookStep {
+pub struct RunbookStep {
     /// One or more sentences that say what it does.
-    pub says: Words,
+    pub description: Words,
     /// What to type.
     pub command: String,
 }
 
-impl BookStep {
+impl RunbookStep {
     /// A step with its text in English and in Chinese.
     fn new(
         english: impl Into<Cow<'static, str>>,
@@ -173,7 +173,7 @@ impl BookStep {
         command: impl Into<String>,
     ) -> Self {
         Self {
-            says: Words::new(english, chinese),
+            description: Words::new(english, chinese),
             command: command.into(),
         }
     }
@@ -189,7 +189,7 @@ impl BookStep {
 }
 
 /// The cost of a change in a file of a host: the file is copied there, and this command applies it.
-fn copied(command: &str) -> Cost {
+fn upload_cost(command: &str) -> Cost {
     Cost::Procedure(Words::new(
         format!("copy it to the host and run `{command}`"),
         format!("复制到主机并运行 `{command}`"),

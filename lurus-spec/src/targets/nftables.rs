@@ -14,11 +14,11 @@ use crate::file_tree::header;
 use crate::literal::{Cidr, Ip, Port};
 use crate::model::{Host, Identity};
 
-pub use read::Admitted;
+pub use read::AllowedCallers;
 
 /// The traffic that a host lets in besides answers, loopback traffic and SSH.
 #[derive(Debug)]
-pub(super) struct PacketFilter<'a> {
+pub(super) struct Ruleset<'a> {
     pub(super) identity: Identity<'a>,
     /// The host, for its ssh port and the ports of its other programs.
     pub(super) host: &'a Host,
@@ -27,28 +27,28 @@ pub(super) struct PacketFilter<'a> {
     /// The owner of the tables that are left alone, in words: `the container engine`.
     pub(super) others: &'static str,
     /// The rules that let traffic in, by subject.
-    pub(super) sections: Vec<(String, Vec<Accept>)>,
+    pub(super) sections: Vec<(String, Vec<AcceptRule>)>,
     /// Programs of the host with a network of their own.
-    pub(super) inside: Option<Inside>,
+    pub(super) inside: Option<BridgeNetwork>,
 }
 
 /// Programs of a host with a network of their own, into which some ports of the host are forwarded. This traffic does not reach
 /// the filter for the host itself, so it is filtered before it is forwarded.
 #[derive(Debug)]
-pub(super) struct Inside {
+pub(super) struct BridgeNetwork {
     interface: String,
     /// The forwarded ports of the host, by its addresses.
-    led: BTreeMap<Ip, BTreeSet<Port>>,
+    forwarded_ports: BTreeMap<Ip, BTreeSet<Port>>,
     /// The rules that let callers connect to them.
-    sections: Vec<(String, Vec<Accept>)>,
+    sections: Vec<(String, Vec<AcceptRule>)>,
 }
 
-impl Inside {
+impl BridgeNetwork {
     /// `None` if no port is forwarded.
     pub(super) fn new(
         interface: String,
         led: impl IntoIterator<Item = (Ip, Port)>,
-        sections: Vec<(String, Vec<Accept>)>,
+        sections: Vec<(String, Vec<AcceptRule>)>,
     ) -> Option<Self> {
         let mut ports: BTreeMap<Ip, BTreeSet<Port>> = BTreeMap::new();
         for (address, port) in led {
@@ -56,7 +56,7 @@ impl Inside {
         }
         (!ports.is_empty()).then_some(Self {
             interface,
-            led: ports,
+            forwarded_ports: ports,
             sections,
         })
     }
@@ -73,7 +73,7 @@ impl Inside {
         for accept in self.sections.iter().flat_map(|(_, accepted)| accepted) {
             let _ = writeln!(out, "        {accept}");
         }
-        for (address, ports) in &self.led {
+        for (address, ports) in &self.forwarded_ports {
             let ports = listed(ports);
             let _ = writeln!(
                 out,
@@ -96,18 +96,18 @@ impl Inside {
 
 /// One rule that lets something in.
 #[derive(Clone, Debug)]
-pub(super) struct Accept {
+pub(super) struct AcceptRule {
     /// The interfaces on which the traffic arrives; all if none is named.
     pub(super) over: &'static [&'static str],
     pub(super) from: Sources,
     /// The target address on the host; any if none is named.
     pub(super) to: Option<IpAddr>,
-    pub(super) what: Packets,
+    pub(super) traffic: Traffic,
 }
 
 /// The kind of traffic that is let in.
 #[derive(Clone, Debug)]
-pub(super) enum Packets {
+pub(super) enum Traffic {
     /// Connections to these ports.
     Tcp(BTreeSet<Port>),
     /// Datagrams for these ports.
@@ -166,7 +166,7 @@ impl Callers {
     }
 }
 
-impl PacketFilter<'_> {
+impl Ruleset<'_> {
     /// The text of `nftables.conf`.
     pub(super) fn render(&self) -> String {
         let table = self.identity.project();
@@ -244,7 +244,7 @@ pub(super) fn unit(identity: Identity<'_>) -> String {
     )
 }
 
-impl fmt::Display for Accept {
+impl fmt::Display for AcceptRule {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if !self.over.is_empty() {
             let over: Vec<String> = self.over.iter().map(|name| format!("\"{name}\"")).collect();
@@ -255,10 +255,10 @@ impl fmt::Display for Accept {
             let family = if to.is_ipv6() { "ip6" } else { "ip" };
             write!(f, "{family} daddr {to} ")?;
         }
-        match &self.what {
-            Packets::Tcp(ports) => write!(f, "tcp dport {{ {} }}", listed(ports))?,
-            Packets::Udp(ports) => write!(f, "udp dport {{ {} }}", listed(ports))?,
-            Packets::Protocol(number) => write!(f, "ip protocol {number}")?,
+        match &self.traffic {
+            Traffic::Tcp(ports) => write!(f, "tcp dport {{ {} }}", listed(ports))?,
+            Traffic::Udp(ports) => write!(f, "udp dport {{ {} }}", listed(ports))?,
+            Traffic::Protocol(number) => write!(f, "ip protocol {number}")?,
         }
         f.write_str(" accept")
     }
@@ -270,12 +270,12 @@ fn listed(ports: &BTreeSet<Port>) -> String {
 }
 
 /// More addresses than these are written as networks.
-const SHOWN: usize = 16;
+const MAX_LISTED: usize = 16;
 
 /// Single addresses, or the networks that contain them if there are many.
-fn shown(networks: &BTreeSet<Cidr>) -> Vec<Cidr> {
+fn summarize_networks(networks: &BTreeSet<Cidr>) -> Vec<Cidr> {
     match networks.len() {
-        0..=SHOWN => networks.iter().copied().collect(),
+        0..=MAX_LISTED => networks.iter().copied().collect(),
         _ => Cidr::aggregated(networks.iter().copied()),
     }
 }
@@ -286,7 +286,7 @@ impl fmt::Display for Callers {
         let Self::From(networks) = self else {
             return Ok(());
         };
-        let addresses: Vec<String> = shown(networks)
+        let addresses: Vec<String> = summarize_networks(networks)
             .iter()
             .map(|network| match network.prefix() {
                 32 => network.network().to_string(),

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The names by which a platform finds the data of members.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Kept {
+pub struct PersistentVolumes {
     /// The projects or namespaces of the volumes, such as `project lurus-shop` or `namespace lurus-shop`, each with the command
     /// that stops everything in it.
     pub spaces: BTreeMap<String, String>,
@@ -16,7 +16,7 @@ pub struct Kept {
     pub members: BTreeSet<String>,
 }
 
-impl Kept {
+impl PersistentVolumes {
     /// Adds the data of another file of the same cluster and target.
     pub fn extend(&mut self, other: Self) {
         self.spaces.extend(other.spaces);
@@ -29,17 +29,17 @@ impl Kept {
     /// The data that is no longer found when `after` replaces this, one sentence for each case.
     pub fn lost(&self, after: &Self) -> Vec<String> {
         let mut lost = Vec::new();
-        let gone = |space: &&String| !after.spaces.contains_key(*space);
+        let removed = |space: &&String| !after.spaces.contains_key(*space);
         let come = |space: &&String| !self.spaces.contains_key(*space);
-        let gone = self.spaces.keys().filter(gone);
-        for (before, now) in gone.zip(after.spaces.keys().filter(come)) {
+        let removed = self.spaces.keys().filter(removed);
+        for (before, now) in removed.zip(after.spaces.keys().filter(come)) {
             lost.push(format!(
                 "{before} becomes {now}: every volume starts empty, and what runs in {before} keeps running until `{}`",
                 self.spaces[before]
             ));
         }
-        let gone = self.volumes.keys();
-        for volume in gone.filter(|volume| !after.volumes.contains_key(*volume)) {
+        let removed = self.volumes.keys();
+        for volume in removed.filter(|volume| !after.volumes.contains_key(*volume)) {
             lost.push(format!(
                 "nothing uses volume {volume} any more: its data stays there, unread"
             ));
@@ -64,7 +64,7 @@ impl Kept {
 mod tests {
     use crate::targets::hosts::Hosts;
     use crate::targets::k3s::K3s;
-    use crate::targets::{Kept, Target};
+    use crate::targets::{PersistentVolumes, Target};
 
     const COMPOSE: &str = "
 name: lurus-x
@@ -95,9 +95,12 @@ spec: {claimRef: {name: data-a-1}}
             assert!(text.contains(from), "{from} is not in the old text");
             text.replace(from, to)
         });
-        let kept = |text: &str| target.kept(path, text).unwrap();
+        let kept = |text: &str| target.read_storage(path, text).unwrap();
         assert_eq!(kept(old).lost(&kept(&new)), expected);
-        assert_eq!(target.kept("notes.txt", &new).unwrap(), Kept::default());
+        assert_eq!(
+            target.read_storage("notes.txt", &new).unwrap(),
+            PersistentVolumes::default()
+        );
     }
 
     #[test]

@@ -7,9 +7,9 @@ use std::borrow::Cow;
 use crate::model::RegistryLogin;
 
 /// A command line. Words that a shell would change are quoted.
-pub(super) fn line<T: AsRef<str>>(words: impl IntoIterator<Item = T>) -> String {
+pub(super) fn line<T: AsRef<str>>(args: impl IntoIterator<Item = T>) -> String {
     let mut line = String::new();
-    for word in words {
+    for word in args {
         if !line.is_empty() {
             line.push(' ');
         }
@@ -19,21 +19,21 @@ pub(super) fn line<T: AsRef<str>>(words: impl IntoIterator<Item = T>) -> String 
 }
 
 /// The words of a line. One with more syntax than single quotes is given to a shell.
-pub(super) fn words(line: &str) -> Vec<String> {
-    let mut words = Vec::new();
+pub(super) fn split_words(line: &str) -> Vec<String> {
+    let mut args = Vec::new();
     let (mut word, mut is_quoted) = (String::new(), false);
     for character in line.chars() {
         match character {
             '\'' => is_quoted = !is_quoted,
-            ' ' if !is_quoted => words.push(std::mem::take(&mut word)),
+            ' ' if !is_quoted => args.push(std::mem::take(&mut word)),
             '$' | '&' | '|' | ';' | '<' | '>' | '"' | '\\' if !is_quoted => {
                 return ["sh", "-c", line].map(str::to_owned).to_vec();
             }
             _ => word.push(character),
         }
     }
-    words.push(word);
-    words
+    args.push(word);
+    args
 }
 
 /// Whether a command on another machine gets a terminal, by which it can be interrupted.
@@ -42,19 +42,19 @@ pub(super) enum Terminal {
     /// Its output goes through a pipe.
     None,
     /// It has one.
-    Own,
+    Allocated,
 }
 
 /// A command line for a shell on another machine. If quoting is needed, it is quoted for both shells.
 pub(super) fn remote(host: &str, command: &str, terminal: Terminal) -> String {
-    let command = if command.split(' ').all(is_plain) {
+    let command = if command.split(' ').all(needs_no_quotes) {
         command.into()
     } else {
         quoted(command)
     };
     let ssh = match terminal {
         Terminal::None => "ssh",
-        Terminal::Own => "ssh -t",
+        Terminal::Allocated => "ssh -t",
     };
     format!("{ssh} {host} {command}")
 }
@@ -62,7 +62,7 @@ pub(super) fn remote(host: &str, command: &str, terminal: Terminal) -> String {
 /// One word, in double quotes if it contains single quotes. Not `shlex`, which quotes `a=b` and changes quotes within a word:
 /// people read these lines, and containers are recreated when their commands change.
 fn quoted(word: &str) -> Cow<'_, str> {
-    if is_plain(word) {
+    if needs_no_quotes(word) {
         return word.into();
     }
     // An interactive shell expands `!` in double quotes from its history.
@@ -79,7 +79,7 @@ fn quoted(word: &str) -> Cow<'_, str> {
     format!("\"{escaped}\"").into()
 }
 
-fn is_plain(word: &str) -> bool {
+fn needs_no_quotes(word: &str) -> bool {
     !word.is_empty()
         && word
             .bytes()
@@ -108,13 +108,16 @@ mod tests {
 
     #[test]
     fn a_line_that_needs_a_shell_gets_one() {
-        assert_eq!(words("sh -c 'a && $b'"), ["sh", "-c", "a && $b"]);
-        assert_eq!(words("cli -p $(port)"), ["sh", "-c", "cli -p $(port)"]);
+        assert_eq!(split_words("sh -c 'a && $b'"), ["sh", "-c", "a && $b"]);
+        assert_eq!(
+            split_words("cli -p $(port)"),
+            ["sh", "-c", "cli -p $(port)"]
+        );
     }
 
     #[test]
     fn a_shell_reads_back_the_same_words() {
-        let check = |words: &[&str], expected: &str| assert_eq!(line(words), expected);
+        let check = |args: &[&str], expected: &str| assert_eq!(line(args), expected);
         check(&["cli", "-p", "7001", "ping"], "cli -p 7001 ping");
         check(&["sh", "-c", "echo a; echo b"], "sh -c 'echo a; echo b'");
         check(&["echo", ""], "echo ''");
@@ -129,18 +132,18 @@ mod tests {
             &["sh", "-c", "kill -HUP 1"][..],
             &["nft", "-f", "/etc/nftables.conf"],
         ] {
-            assert_eq!(words(&line(said)), said);
+            assert_eq!(split_words(&line(said)), said);
         }
     }
 
     #[test]
     fn two_shells_read_back_the_same_words() {
-        let check = |words: &[&str], expected: &str| {
-            assert_eq!(remote("a", &line(words), Terminal::None), expected);
+        let check = |args: &[&str], expected: &str| {
+            assert_eq!(remote("a", &line(args), Terminal::None), expected);
         };
         check(&["cli", "ping"], "ssh a cli ping");
         check(&["echo", "a b"], "ssh a \"echo 'a b'\"");
         check(&["echo", "$HOME"], r#"ssh a "echo '\$HOME'""#);
-        assert_eq!(remote("a", "run", Terminal::Own), "ssh -t a run");
+        assert_eq!(remote("a", "run", Terminal::Allocated), "ssh -t a run");
     }
 }

@@ -13,7 +13,7 @@ pub type Names<'p> = BTreeMap<&'p Name, Vec<String>>;
 
 /// Members with the same files: one member, or on Kubernetes a group, whose pods have one template.
 #[derive(Clone, Debug)]
-pub struct Holder<'p> {
+pub struct CertificateHolder<'p> {
     /// The name of the member, or of the group.
     pub name: &'p Name,
     /// Its workload.
@@ -30,30 +30,30 @@ pub struct Holder<'p> {
     pub required: BTreeSet<String>,
 }
 
-impl Holder<'_> {
-    /// The file in which those that [tell](Holder::tells) find when certificates end, as metrics.
+impl CertificateHolder<'_> {
+    /// The file in which those that [tell](CertificateHolder::exports_metrics) find when certificates end, as metrics.
     pub const ENDS: &'static str = "ends.prom";
 
     /// Whether its program passes on the metrics in its folder: its command names the folder.
-    pub fn tells(&self) -> bool {
-        tells(self.workload)
+    pub fn exports_metrics(&self) -> bool {
+        exports_metrics(self.workload)
     }
 
     /// The command in a member, word by word, if this cost is a reload.
     pub fn reload(cost: &Cost) -> Option<Vec<String>> {
         let Cost::Reload(how) = cost else { return None };
-        Some(shell::words(how))
+        Some(shell::split_words(how))
     }
 }
 
-/// See [`Holder::tells`].
-pub(super) fn tells(workload: &Workload) -> bool {
+/// See [`CertificateHolder::exports_metrics`].
+pub(super) fn exports_metrics(workload: &Workload) -> bool {
     let folder = format!("directory={}", Tls::MOUNT);
     (workload.command.iter()).any(|word| word.tokens().ends_with(&folder))
 }
 
 /// Everybody who needs files for TLS on a target, in the order of the plan.
-pub fn holders<'p>(target: &dyn Target, plan: &'p Plan) -> Vec<Holder<'p>> {
+pub fn holders<'p>(target: &dyn Target, plan: &'p Plan) -> Vec<CertificateHolder<'p>> {
     let mut holders = Vec::new();
     let reached = std::cell::LazyCell::new(|| target.names(plan));
     let mut all = plan.workloads.iter();
@@ -77,7 +77,7 @@ pub fn holders<'p>(target: &dyn Target, plan: &'p Plan) -> Vec<Holder<'p>> {
                     names.extend(workload.members.iter().filter_map(host_name));
                 }
             }
-            holders.push(Holder {
+            holders.push(CertificateHolder {
                 name,
                 workload,
                 tls,

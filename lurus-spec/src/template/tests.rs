@@ -43,7 +43,7 @@ fn example() -> Example {
     }
 }
 
-const RIGHT: &str = r"{{! all that a template may do }}
+const VALID: &str = r"{{! all that a template may do }}
 port {{port}}
 {{#if comment}}
 # {{comment}}
@@ -79,8 +79,8 @@ no cert on {{port}}
 
 #[test]
 fn a_right_template_has_no_mistake() {
-    assert_eq!(check_against(RIGHT, &example()), [] as [&str; 0]);
-    let text = render("right", RIGHT, &example());
+    assert_eq!(check_against(VALID, &example()), [] as [&str; 0]);
+    let text = render("right", VALID, &example());
     assert!(
         text.starts_with(
             "port 6379\n# /tls/cert 6379\npeer 0 a<b>:6379 a<b> a<b> 6379\n  1 of a<b>, 0\n"
@@ -98,12 +98,8 @@ fn a_right_template_has_no_mistake() {
 }
 
 #[track_caller]
-fn check(template: &str, mistakes: &[&str]) {
-    assert_eq!(
-        check_against(template, &example()),
-        mistakes,
-        "in {template}"
-    );
+fn check(template: &str, errors: &[&str]) {
+    assert_eq!(check_against(template, &example()), errors, "in {template}");
 }
 
 #[test]

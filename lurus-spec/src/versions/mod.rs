@@ -27,7 +27,7 @@ pub struct Program {
     /// The last part of its repository names: `redis` matches `redis` and `registry.lan/mirror/library/redis`.
     pub repositories: &'static [&'static str],
     /// A tag without faults that cause a warning; empty if there is no such image.
-    pub good: &'static str,
+    pub recommended: &'static str,
     /// The source of the support dates.
     pub support: &'static str,
     /// Its release lines, newest first. Nothing is known about lines that are not listed.
@@ -35,7 +35,7 @@ pub struct Program {
     /// Generated settings that not every release understands.
     pub needs: &'static [Need],
     /// Known faults of some releases, the worst first.
-    pub faults: &'static [Fault],
+    pub faults: &'static [KnownBug],
 }
 
 /// Releases that get fixes together: 16 of PostgreSQL, 3.5 of etcd.
@@ -53,7 +53,7 @@ pub struct Need {
     /// The kind of component whose files say it, as the manual calls it.
     pub kind: &'static str,
     /// The words in the file.
-    pub says: &'static str,
+    pub needle: &'static str,
     /// The first release that understands them.
     pub since: &'static str,
     /// The effect with an older release, as the end of "With an older release …".
@@ -64,9 +64,9 @@ pub struct Need {
 
 /// A fault of some releases that affects clusters of this compiler.
 #[derive(Clone, Copy, Debug)]
-pub struct Fault {
+pub struct KnownBug {
     /// Its effect, as the end of a sentence that begins with the image.
-    pub does: &'static str,
+    pub effect: &'static str,
     /// The first release that has it; none when all old ones do.
     pub since: Option<&'static str>,
     /// The first release without it, of each line in which it was fixed, the oldest first; none when no release fixes it.
@@ -119,15 +119,15 @@ impl Version {
     }
 
     /// Whether this is a release or a newer one. A floating tag points to the newest that it covers.
-    fn reaches(&self, release: &str) -> bool {
+    fn is_at_least(&self, release: &str) -> bool {
         let release = known(release);
         self.floats_over(&release) || *self >= release
     }
 
     /// Whether this release of Prometheus has a part of an expression.
     pub fn has(&self, feature: &Feature) -> bool {
-        feature.since.is_none_or(|since| self.reaches(since))
-            && !feature.until.is_some_and(|until| self.reaches(until))
+        feature.since.is_none_or(|since| self.is_at_least(since))
+            && !feature.until.is_some_and(|until| self.is_at_least(until))
     }
 
     /// The release line: all but the last number.
@@ -174,7 +174,7 @@ impl Program {
     }
 
     /// The faults of a release, the worst first.
-    pub fn faults_of(&self, version: &Version) -> impl Iterator<Item = &'static Fault> {
+    pub fn faults_of(&self, version: &Version) -> impl Iterator<Item = &'static KnownBug> {
         self.faults.iter().filter(|fault| fault.is_in(version))
     }
 
@@ -183,7 +183,9 @@ impl Program {
     pub fn doubts(&self, version: &Version) -> bool {
         let faults = self.faults.iter().flat_map(|fault| fault.fixed);
         let lines = self.lines.iter().map(|line| &line.line);
-        let good = [self.good].into_iter().filter(|good| !good.is_empty());
+        let good = [self.recommended]
+            .into_iter()
+            .filter(|good| !good.is_empty());
         let seen: Vec<Version> = faults
             .chain(lines)
             .copied()
@@ -207,7 +209,7 @@ impl Program {
     }
 
     /// The oldest release, from this one on, without a fault that causes a warning.
-    pub(crate) fn first_good(&self, version: &Version) -> Option<Version> {
+    pub(crate) fn first_fixed(&self, version: &Version) -> Option<Version> {
         let fixes = self.faults.iter().flat_map(|fault| fault.fixed);
         let newer = fixes.map(|fixed| known(fixed));
         let is_good = |release: &Version| self.faults_of(release).all(|fault| !fault.warned);
@@ -228,11 +230,11 @@ impl ReleaseLine {
 impl Need {
     /// Whether a release understands it.
     pub(crate) fn is_met(&self, version: &Version) -> bool {
-        version.reaches(self.since)
+        version.is_at_least(self.since)
     }
 }
 
-impl Fault {
+impl KnownBug {
     /// Whether a release has this fault. Releases between two fixed lines may be older than the fix.
     pub(crate) fn is_in(&self, version: &Version) -> bool {
         if self.since.is_some_and(|since| *version < known(since)) {

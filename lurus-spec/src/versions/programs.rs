@@ -1,12 +1,16 @@
 //! The table of programs. After reading the release notes of a program, update its `good` tag and add the relevant
-//! fixes as [`Fault`]s.
+//! fixes as [`KnownBug`]s.
 
-use super::{Fault, Need, Program, ReleaseLine};
+use super::{KnownBug, Need, Program, ReleaseLine};
 
 /// A fault that all releases before the first of these have.
-const fn fault(does: &'static str, fixed: &'static [&'static str], source: &'static str) -> Fault {
-    Fault {
-        does,
+const fn fault(
+    effect: &'static str,
+    fixed: &'static [&'static str],
+    source: &'static str,
+) -> KnownBug {
+    KnownBug {
+        effect,
         since: None,
         fixed,
         warned: true,
@@ -15,8 +19,8 @@ const fn fault(does: &'static str, fixed: &'static [&'static str], source: &'sta
 }
 
 /// A fault that only `cargo xtask pins` shows.
-const fn unwarned(fault: Fault) -> Fault {
-    Fault {
+const fn unwarned(fault: KnownBug) -> KnownBug {
+    KnownBug {
         warned: false,
         ..fault
     }
@@ -28,7 +32,7 @@ const fn line(line: &'static str, ends: &'static str) -> ReleaseLine {
 
 const PATRONI_SUPPORT: &str = "Patroni publishes no dates";
 
-const PATRONI: &[Fault] = &[
+const PATRONI: &[KnownBug] = &[
     unwarned(fault(
         "may hang when it is told to stop, until it is killed",
         &["4.1.6"],
@@ -67,7 +71,7 @@ pub(crate) const PROGRAMS: &[Program] = &[
         name: "Citus",
         // The repository of the project; what is built on it is called as the release of Patroni in it.
         repositories: &["citusdata/citus"],
-        good: "",
+        recommended: "",
         support: "",
         lines: &[],
         needs: &[],
@@ -80,7 +84,7 @@ pub(crate) const PROGRAMS: &[Program] = &[
     Program {
         name: "etcd",
         repositories: &["etcd"],
-        good: "v3.5.37",
+        recommended: "v3.5.37",
         support: "endoflife.date/etcd",
         lines: &[line("3.5", "2027-07"), line("3.4", "2025-05-15")],
         needs: &[],
@@ -125,7 +129,7 @@ pub(crate) const PROGRAMS: &[Program] = &[
     Program {
         name: "Patroni",
         repositories: &["patroni", "lurus-patroni"],
-        good: "4.1.6-pg16",
+        recommended: "4.1.6-pg16",
         support: PATRONI_SUPPORT,
         lines: &[],
         needs: &[],
@@ -134,7 +138,7 @@ pub(crate) const PROGRAMS: &[Program] = &[
     Program {
         name: "Patroni with Citus",
         repositories: &["citus"],
-        good: "4.1.6-citus12.1",
+        recommended: "4.1.6-citus12.1",
         support: PATRONI_SUPPORT,
         lines: &[],
         needs: &[],
@@ -143,7 +147,7 @@ pub(crate) const PROGRAMS: &[Program] = &[
     Program {
         name: "PostgreSQL",
         repositories: &["postgres"],
-        good: "16.16-bookworm",
+        recommended: "16.16-bookworm",
         support: "postgresql.org/support/versioning",
         lines: &[
             line("18", "2030-11-14"),
@@ -174,7 +178,7 @@ pub(crate) const PROGRAMS: &[Program] = &[
     Program {
         name: "HAProxy",
         repositories: &["haproxy"],
-        good: "3.2.31-alpine",
+        recommended: "3.2.31-alpine",
         support: "haproxy.org",
         lines: &[
             line("3.2", "2030-04"),
@@ -193,12 +197,12 @@ pub(crate) const PROGRAMS: &[Program] = &[
     Program {
         name: "PgBouncer",
         repositories: &["pgbouncer"],
-        good: "v1.26.1-p0",
+        recommended: "v1.26.1-p0",
         support: "only the newest release of PgBouncer gets fixes",
         lines: &[],
         needs: &[Need {
             kind: "pgbouncer",
-            says: "max_prepared_statements",
+            needle: "max_prepared_statements",
             since: "1.21",
             otherwise: "the statements that most drivers prepare fail on any other connection",
             source: "PgBouncer, changelog of 1.21.0; seen: an unknown key is logged and left out",
@@ -240,7 +244,7 @@ pub(crate) const PROGRAMS: &[Program] = &[
     Program {
         name: "Redis",
         repositories: &["redis"],
-        good: "7.2.17-alpine",
+        recommended: "7.2.17-alpine",
         support: "endoflife.date/redis",
         lines: &[line("7.2", "2029-12")],
         needs: &[],
@@ -265,7 +269,7 @@ pub(crate) const PROGRAMS: &[Program] = &[
     Program {
         name: "NATS",
         repositories: &["nats"],
-        good: "2.15.4-alpine",
+        recommended: "2.15.4-alpine",
         support: "docs.nats.io/release-notes: the newest minor version and the one before it",
         lines: &[
             line("2.12", "2026-09-19"),
@@ -285,7 +289,7 @@ pub(crate) const PROGRAMS: &[Program] = &[
                 &["2.10.23"],
                 "nats-server issue 6888 (Jepsen), fixed in 2.10.23",
             ),
-            Fault {
+            KnownBug {
                 since: Some("2.15.0"),
                 ..fault(
                     "may drop consumers when it recovers, and damage a stream's file when it truncates that",
@@ -298,7 +302,7 @@ pub(crate) const PROGRAMS: &[Program] = &[
     Program {
         name: "Nginx",
         repositories: &["nginx", "nginx-unprivileged"],
-        good: "1.30.9-alpine",
+        recommended: "1.30.9-alpine",
         support: "nginx.org: a stable branch ends when the next one begins, in April",
         lines: &[
             line("1.30", "2027-04"),
@@ -307,7 +311,7 @@ pub(crate) const PROGRAMS: &[Program] = &[
         ],
         needs: &[],
         faults: &[
-            Fault {
+            KnownBug {
                 since: Some("1.9.5"),
                 ..fault(
                     "lets anyone on the internet crash it over HTTP/2, and perhaps execute code (CVE-2026-123007)",
@@ -330,7 +334,7 @@ pub(crate) const PROGRAMS: &[Program] = &[
     Program {
         name: "Caddy",
         repositories: &["caddy"],
-        good: "2.11.9-alpine",
+        recommended: "2.11.9-alpine",
         support: "only the newest release of Caddy gets fixes",
         lines: &[],
         needs: &[],
@@ -339,7 +343,7 @@ pub(crate) const PROGRAMS: &[Program] = &[
     Program {
         name: "Alertmanager",
         repositories: &["alertmanager"],
-        good: "v0.35.1",
+        recommended: "v0.35.1",
         support: "only the newest release of Alertmanager gets fixes",
         lines: &[],
         needs: &[],
@@ -364,7 +368,7 @@ pub(crate) const PROGRAMS: &[Program] = &[
     Program {
         name: "Prometheus",
         repositories: &["prometheus"],
-        good: "v3.13.5",
+        recommended: "v3.13.5",
         support: "prometheus.io/docs/introduction/release-cycle",
         lines: &[
             line("3.13", "2027-07-31"),
@@ -389,7 +393,7 @@ pub(crate) const PROGRAMS: &[Program] = &[
     Program {
         name: "Grafana",
         repositories: &["grafana", "grafana-oss", "grafana-enterprise"],
-        good: "12.4.15",
+        recommended: "12.4.15",
         support: "grafana.com/docs/grafana/latest/upgrade-guide/when-to-upgrade",
         lines: &[
             line("13.2", "2027-05-18"),
@@ -414,7 +418,7 @@ pub(crate) const PROGRAMS: &[Program] = &[
     Program {
         name: "Consul",
         repositories: &["consul"],
-        good: "2.1.0",
+        recommended: "2.1.0",
         support: "HashiCorp: a release and the two before it",
         lines: &[line("1.22", "2026-10-31"), line("1.17", "2024-10")],
         needs: &[],
@@ -434,7 +438,7 @@ pub(crate) const PROGRAMS: &[Program] = &[
     Program {
         name: "ClickHouse",
         repositories: &["clickhouse-server", "clickhouse"],
-        good: "26.8.36.3-alpine",
+        recommended: "26.8.36.3-alpine",
         support: "endoflife.date/clickhouse: releases for the long term have a year",
         lines: &[
             line("26.8", "2027-08"),
@@ -449,7 +453,7 @@ pub(crate) const PROGRAMS: &[Program] = &[
     Program {
         name: "K3S",
         repositories: &["k3s"],
-        good: "v1.36.8-k3s1",
+        recommended: "v1.36.8-k3s1",
         support: "kubernetes.io/releases",
         lines: &[line("1.36", "2027-06"), line("1.35", "2027-02-28")],
         needs: &[],
@@ -469,7 +473,7 @@ pub(crate) const PROGRAMS: &[Program] = &[
     Program {
         name: "new-api",
         repositories: &["new-api"],
-        good: "v1.0.0-rc.51",
+        recommended: "v1.0.0-rc.51",
         support: "only the newest release of new-api gets fixes",
         lines: &[],
         needs: &[],

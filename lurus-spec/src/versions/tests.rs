@@ -41,8 +41,8 @@ fn a_program_is_known_by_the_end_of_its_repository() {
 
 #[test]
 fn a_fault_is_in_the_releases_before_the_fix_of_their_line() {
-    let fault = Fault {
-        does: "stops",
+    let fault = KnownBug {
+        effect: "stops",
         since: Some("1.9.5"),
         fixed: &["1.30.7", "1.31.9"],
         warned: true,
@@ -64,7 +64,7 @@ fn a_fault_is_in_the_releases_before_the_fix_of_their_line() {
         assert_eq!(fault.is_in(&release), is_in, "{release}");
         assert_eq!(fault.fixed_for(&release), fixed, "{release}");
     }
-    let not_fixed = Fault {
+    let not_fixed = KnownBug {
         since: None,
         fixed: &[],
         ..fault
@@ -85,22 +85,22 @@ fn the_table_can_be_read_and_proposes_what_is_good() {
         }
         for fault in program.faults {
             let fixed: Vec<Version> = fault.fixed.iter().map(|fixed| version(fixed)).collect();
-            assert!(fixed.is_sorted(), "{name}: {}", fault.does);
+            assert!(fixed.is_sorted(), "{name}: {}", fault.effect);
         }
         for line in program.lines {
             let is_day = line.ends.len() == "2027-04-30".len();
             assert!(is_day || line.ends.len() == "2027-04".len(), "{name}");
         }
-        if program.good.is_empty() {
+        if program.recommended.is_empty() {
             continue;
         }
-        let good = version(program.good);
+        let good = version(program.recommended);
         assert!(
             program.needs.iter().all(|need| need.is_met(&good)),
             "{name}"
         );
         let mut left = program.faults_of(&good).filter(|fault| fault.warned);
-        assert_eq!(left.next().map(|fault| fault.does), None, "{name} {good}");
+        assert_eq!(left.next().map(|fault| fault.effect), None, "{name} {good}");
     }
 }
 
@@ -109,7 +109,7 @@ fn the_first_good_release_is_the_nearest_one_without_a_fault() {
     let first = |image: &str| {
         let image: Image = image.parse().unwrap();
         let program = Program::of(&image).unwrap();
-        let first = program.first_good(&Version::of(&image).unwrap());
+        let first = program.first_fixed(&Version::of(&image).unwrap());
         first.map(|first| first.to_string())
     };
     assert_eq!(first("nats:2.10.18-alpine").as_deref(), Some("2.10.23"));
@@ -126,7 +126,7 @@ fn a_release_that_a_slip_makes_is_doubted_and_one_of_tomorrow_is_not() {
             .unwrap()
             .doubts(&Version::of(&image).unwrap())
     };
-    for slip in [
+    for error in [
         "nginx:1.309-alpine",
         "prom/prometheus:v3.135.5",
         "postgres:1616",
@@ -134,7 +134,7 @@ fn a_release_that_a_slip_makes_is_doubted_and_one_of_tomorrow_is_not() {
         "haproxy:2.828",
         "clickhouse/clickhouse-server:2026.8",
     ] {
-        assert!(doubted(slip), "{slip}");
+        assert!(doubted(error), "{error}");
     }
     for tomorrow in [
         "nginx:1.41.0",

@@ -18,7 +18,7 @@ mod template;
 mod value;
 
 pub use key::{Key, commented};
-pub use template::Form;
+pub use template::Template;
 pub use value::{value, values};
 
 use print::Format;

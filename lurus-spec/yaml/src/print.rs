@@ -135,12 +135,12 @@ impl io::Write for &Printer<'_> {
 impl Printer<'_> {
     fn key<M: SerializeMap>(&self, map: &mut M, key: &Key) -> Result<(), M::Error> {
         // Up to this length, a key with escapes still fits the 1024 characters in which YAML looks for its colon.
-        const LONGEST: usize = 170;
+        const MAX_LENGTH: usize = 170;
         if self.format == Format::Json {
             return map.serialize_key(&**key);
         }
         let start = self.text.borrow().len();
-        if is_plain(key) || key.len() > LONGEST {
+        if is_plain(key) || key.len() > MAX_LENGTH {
             map.serialize_key(&**key)?;
         } else {
             // The serializer takes no style for a key.
@@ -223,7 +223,7 @@ impl Placed<'_> {
         match self.printer.format {
             Format::Json => serializer.serialize_str(text),
             // Readers disagree about the indentation of a block at the root.
-            Format::Yaml if is_block && self.column > 0 && fits_a_block(text) => {
+            Format::Yaml if is_block && self.column > 0 && fits_literal_block(text) => {
                 LitStr(text).serialize(serializer)
             }
             Format::Yaml if !is_block && is_plain(text) => serializer.serialize_str(text),
@@ -234,7 +234,7 @@ impl Placed<'_> {
 
 /// Whether a literal block gives back exactly this text in every reader, and shows it: no invisible space at the end of a line, no tab
 /// where indentation is read, no line break that only some readers know.
-fn fits_a_block(text: &str) -> bool {
+fn fits_literal_block(text: &str) -> bool {
     let bytes = text.as_bytes();
     let stands = |byte: &u8| matches!(byte, b' '..=b'~' | b'\n' | b'\t');
     // Without an early exit, the bytes of a chunk are checked in parallel.
@@ -274,11 +274,11 @@ fn is_digest(text: &str) -> bool {
 /// Words that some reader of YAML 1.1 or 1.2 takes for null, for a truth value or for a number. Those that begin with `.` or `~` are never
 /// plain anyway.
 fn is_reserved(text: &str) -> bool {
-    const WORDS: [&str; 12] = [
+    const KEYWORDS: [&str; 12] = [
         "false", "inf", "infinity", "n", "nan", "no", "null", "off", "on", "true", "y", "yes",
     ];
-    const LONGEST: usize = "infinity".len();
-    text.len() <= LONGEST && WORDS.iter().any(|word| text.eq_ignore_ascii_case(word))
+    const MAX_LENGTH: usize = "infinity".len();
+    text.len() <= MAX_LENGTH && KEYWORDS.iter().any(|word| text.eq_ignore_ascii_case(word))
 }
 
 /// Characters that YAML does not let stand for themselves, or that YAML 1.1 takes for a line break; all of them fit in four digits.

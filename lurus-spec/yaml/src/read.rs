@@ -11,20 +11,20 @@ use serde_yaml::granit_parser::{Event, Parser, ScalarStyle, Span, StrInput, opti
 
 /// The maximum number of values that all aliases together may expand to. Otherwise nested aliases could fill any
 /// memory.
-const MOST_COPIED: usize = 100_000;
+const MAX_ALIAS_EXPANSION: usize = 100_000;
 
 /// The content of a file.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Document {
     /// The value of its first document; `None` if it is empty.
-    pub root: Option<Written>,
+    pub root: Option<Spanned>,
     /// Where another document begins, which is not read.
     pub next: Option<usize>,
 }
 
 /// A value and its position. For an alias: the position of the anchor's value.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Written {
+pub struct Spanned {
     /// The bytes of the file that it takes, from its first sign on.
     pub source: Range<usize>,
     /// What it says.
@@ -37,9 +37,9 @@ pub enum Value {
     /// Text, a number, a boolean or nothing: the caller decides.
     Text(Scalar),
     /// A list.
-    Seq(Vec<Written>),
+    Seq(Vec<Spanned>),
     /// Keys and values, in the order in which they stand there; no key twice.
-    Map(Vec<(Written, Written)>),
+    Map(Vec<(Spanned, Spanned)>),
 }
 
 /// A value that has no parts.
@@ -49,14 +49,14 @@ pub struct Scalar {
     pub text: String,
     /// Whether it stands there without quotes, so that `~` means nothing at all.
     pub plain: bool,
-    notation: Notation,
+    notation: QuoteStyle,
 }
 
 /// How a text is written, as far as its places depend on it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Notation {
+enum QuoteStyle {
     /// Signs stand for themselves.
-    Bare,
+    Plain,
     /// `''` stands for a quote.
     Single,
     /// A backslash begins an escape.
@@ -65,7 +65,7 @@ enum Notation {
 
 /// An error in a text.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Mistake {
+pub struct ParseError {
     /// Where, in bytes from the beginning of the file.
     pub at: usize,
     /// What is wrong.
@@ -76,14 +76,14 @@ pub struct Mistake {
 ///
 /// # Errors
 /// The first place that is not valid YAML, or that is not supported.
-pub fn read(text: &str) -> Result<Document, Mistake> {
+pub fn read(text: &str) -> Result<Document, ParseError> {
     let mut reader = Reader {
         text,
         events: Parser::new_from_str_with_options(text, options! { emit_comments: false }),
         anchors: BTreeMap::new(),
-        copied: 0,
+        expanded: 0,
     };
-    let mut first: Option<Written> = None;
+    let mut first: Option<Spanned> = None;
     loop {
         let (event, span) = reader.next()?;
         if matches!(event, Event::StreamStart { .. } | Event::DocumentEnd { .. }) {
@@ -101,7 +101,7 @@ pub fn read(text: &str) -> Result<Document, Mistake> {
             let is_more = !is_end && text[next..].lines().any(says_something);
             return Ok(Document {
                 // A file of comments is a document of nothing.
-                root: Some(root).filter(|root| !root.is_nothing()),
+                root: Some(root).filter(|root| !root.is_null()),
                 next: is_more.then_some(next),
             });
         }
@@ -117,13 +117,13 @@ struct Reader<'t> {
     text: &'t str,
     events: Parser<'t, StrInput<'t>>,
     /// The values that aliases can refer to.
-    anchors: BTreeMap<usize, Written>,
+    anchors: BTreeMap<usize, Spanned>,
     /// How many values aliases have expanded to so far.
-    copied: usize,
+    expanded: usize,
 }
 
 impl<'t> Reader<'t> {
-    fn next(&mut self) -> Result<(Event<'t>, Span), Mistake> {
+    fn next(&mut self) -> Result<(Event<'t>, Span), ParseError> {
         match self.events.next() {
             Some(Ok(next)) => Ok(next),
             Some(Err(error)) => {
@@ -134,7 +134,7 @@ impl<'t> Reader<'t> {
         }
     }
 
-    fn value(&mut self, event: Event<'t>, span: Span) -> Result<Written, Mistake> {
+    fn value(&mut self, event: Event<'t>, span: Span) -> Result<Spanned, ParseError> {
         let begin = self.begin(span);
         #[expect(
             clippy::wildcard_enum_match_arm,
@@ -153,10 +153,10 @@ impl<'t> Reader<'t> {
                     // A tag says of what type it is, and every type is text here.
                     plain: matches!(style, ScalarStyle::Plain { .. }) && tag.is_none(),
                     notation: match style {
-                        ScalarStyle::SingleQuoted { .. } => Notation::Single,
-                        ScalarStyle::DoubleQuoted { .. } => Notation::Double,
+                        ScalarStyle::SingleQuoted { .. } => QuoteStyle::Single,
+                        ScalarStyle::DoubleQuoted { .. } => QuoteStyle::Double,
                         // Of a block, the source begins with its first sign.
-                        _ => Notation::Bare,
+                        _ => QuoteStyle::Plain,
                     },
                 };
                 (Value::Text(scalar), anchor_id)
@@ -164,34 +164,34 @@ impl<'t> Reader<'t> {
             Event::SequenceStart { anchor_id, .. } => (self.items()?, anchor_id),
             Event::MappingStart { anchor_id, .. } => (self.entries()?, anchor_id),
             Event::Alias { anchor_id, .. } => return self.copy(anchor_id, span),
-            _ => return Err(self.mistake(span, "a value is missing here")),
+            _ => return Err(self.error(span, "a value is missing here")),
         };
         let end = span.byte_range().map_or(begin, |range| range.end);
-        let written = Written {
+        let yaml_node = Spanned {
             source: begin..end.max(begin),
             value,
         };
         // The parser counts anchors from one.
         if anchor > 0 {
-            self.anchors.insert(anchor, written.clone());
+            self.anchors.insert(anchor, yaml_node.clone());
         }
-        Ok(written)
+        Ok(yaml_node)
     }
 
     /// The value of an alias.
-    fn copy(&mut self, anchor: usize, span: Span) -> Result<Written, Mistake> {
-        let Some(written) = self.anchors.get(&anchor) else {
-            return Err(self.mistake(span, "this alias stands inside of what it stands for"));
+    fn copy(&mut self, anchor: usize, span: Span) -> Result<Spanned, ParseError> {
+        let Some(yaml_node) = self.anchors.get(&anchor) else {
+            return Err(self.error(span, "this alias stands inside of what it stands for"));
         };
-        self.copied += written.size();
-        if self.copied > MOST_COPIED {
-            let why = format!("aliases stand for more than {MOST_COPIED} values here");
-            return Err(self.mistake(span, &why));
+        self.expanded += yaml_node.size();
+        if self.expanded > MAX_ALIAS_EXPANSION {
+            let why = format!("aliases stand for more than {MAX_ALIAS_EXPANSION} values here");
+            return Err(self.error(span, &why));
         }
-        Ok(written.clone())
+        Ok(yaml_node.clone())
     }
 
-    fn items(&mut self) -> Result<Value, Mistake> {
+    fn items(&mut self) -> Result<Value, ParseError> {
         let mut items = Vec::new();
         loop {
             match self.next()? {
@@ -201,9 +201,9 @@ impl<'t> Reader<'t> {
         }
     }
 
-    fn entries(&mut self) -> Result<Value, Mistake> {
-        let mut entries: Vec<(Written, Written)> = Vec::new();
-        let mut merged: Vec<(Written, Written)> = Vec::new();
+    fn entries(&mut self) -> Result<Value, ParseError> {
+        let mut entries: Vec<(Spanned, Spanned)> = Vec::new();
+        let mut merged: Vec<(Spanned, Spanned)> = Vec::new();
         loop {
             let key = match self.next()? {
                 (Event::MappingEnd { .. }, _) => break,
@@ -234,7 +234,7 @@ impl<'t> Reader<'t> {
         Ok(Value::Map(entries))
     }
 
-    fn mistake(&self, span: Span, why: &str) -> Mistake {
+    fn error(&self, span: Span, why: &str) -> ParseError {
         mistake(self.begin(span), why)
     }
 
@@ -246,22 +246,22 @@ impl<'t> Reader<'t> {
     }
 }
 
-fn mistake(at: usize, why: impl Into<String>) -> Mistake {
-    Mistake {
+fn mistake(at: usize, why: impl Into<String>) -> ParseError {
+    ParseError {
         at,
         why: why.into(),
     }
 }
 
-fn has(entries: &[(Written, Written)], name: &str) -> bool {
+fn has(entries: &[(Spanned, Spanned)], name: &str) -> bool {
     entries.iter().any(|(key, _)| key.text() == Some(name))
 }
 
 /// The entries that `<<` adds to a table: those of another table, or of several, where earlier ones take precedence.
-fn others(written: Written, at: usize) -> Result<Vec<(Written, Written)>, Mistake> {
-    let tables = match written.value {
+fn others(yaml_node: Spanned, at: usize) -> Result<Vec<(Spanned, Spanned)>, ParseError> {
+    let tables = match yaml_node.value {
         Value::Seq(items) => items,
-        Value::Map(_) | Value::Text(_) => vec![written],
+        Value::Map(_) | Value::Text(_) => vec![yaml_node],
     };
     let entries = tables.into_iter().map(|table| match table.value {
         Value::Map(entries) => Ok(entries),
@@ -273,7 +273,7 @@ fn others(written: Written, at: usize) -> Result<Vec<(Written, Written)>, Mistak
     Ok(entries.collect::<Result<Vec<_>, _>>()?.concat())
 }
 
-impl Written {
+impl Spanned {
     /// How many values it is, with those in it.
     fn size(&self) -> usize {
         1 + match &self.value {
@@ -295,7 +295,7 @@ impl Written {
     }
 
     /// Whether the value is null: empty, or a word for null.
-    pub fn is_nothing(&self) -> bool {
+    pub fn is_null(&self) -> bool {
         match &self.value {
             Value::Text(scalar) => {
                 scalar.plain && matches!(&*scalar.text, "" | "~" | "null" | "Null" | "NULL")
@@ -307,13 +307,13 @@ impl Written {
     /// Where the parts of this text stand: a byte of the text and its byte of the file, for its beginning and for each
     /// place from which on the two differ by something else, since a line was broken, indented or escaped. None of a list
     /// or a table.
-    pub fn places(&self, file: &str) -> Vec<(usize, usize)> {
+    pub fn offsets(&self, file: &str) -> Vec<(usize, usize)> {
         let Value::Text(scalar) = &self.value else {
             return Vec::new();
         };
         let begin = match scalar.notation {
-            Notation::Bare => 0,
-            Notation::Single | Notation::Double => 1,
+            QuoteStyle::Plain => 0,
+            QuoteStyle::Single | QuoteStyle::Double => 1,
         };
         let mut walk = Walk {
             source: &file[self.source.clone()],
@@ -345,7 +345,7 @@ impl Written {
 struct Walk<'s> {
     source: &'s str,
     at: usize,
-    notation: Notation,
+    notation: QuoteStyle,
 }
 
 impl Walk<'_> {
@@ -354,7 +354,7 @@ impl Walk<'_> {
     }
 
     fn is_escape(&self) -> bool {
-        self.notation == Notation::Double && self.rest().starts_with('\\')
+        self.notation == QuoteStyle::Double && self.rest().starts_with('\\')
     }
 
     fn skip_space(&mut self) {
@@ -370,8 +370,8 @@ impl Walk<'_> {
     fn skip_sign(&mut self) {
         let rest = self.rest();
         let length = match (self.notation, rest.as_bytes()) {
-            (Notation::Single, [b'\'', b'\'', ..]) => 2,
-            (Notation::Double, [b'\\', kind, ..]) => match kind {
+            (QuoteStyle::Single, [b'\'', b'\'', ..]) => 2,
+            (QuoteStyle::Double, [b'\\', kind, ..]) => match kind {
                 b'x' => 4,
                 b'u' => 6,
                 b'U' => 10,

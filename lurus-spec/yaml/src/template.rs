@@ -11,21 +11,21 @@ use super::print::{self, Format};
 
 /// A printed tree, and the places of its open strings. Each of them has a `T`, from which its text is made later.
 #[derive(Debug)]
-pub struct Form<T> {
+pub struct Template<T> {
     text: String,
-    open: Vec<Open<T>>,
+    open: Vec<Placeholder<T>>,
     format: Format,
 }
 
 #[derive(Debug)]
-struct Open<T> {
-    place: Range<usize>,
+struct Placeholder<T> {
+    span: Range<usize>,
     column: usize,
     node: fn(String) -> Node,
     value: T,
 }
 
-impl<T> Form<T> {
+impl<T> Template<T> {
     /// A part of a YAML document, in lines of its own that begin at this column. `open` decides which strings are open; keys
     /// never are.
     ///
@@ -47,15 +47,15 @@ impl<T> Form<T> {
 
     fn new(format: Format, tree: &Node, column: usize, open: &dyn Fn(&str) -> Option<T>) -> Self {
         let (mut text, found) = (String::new(), RefCell::new(Vec::new()));
-        print::tree(&mut text, format, tree, column, &|node, place, column| {
+        print::tree(&mut text, format, tree, column, &|node, span, column| {
             let (text, node): (_, fn(String) -> Node) = match node {
                 Node::Str(text) => (text, Node::Str),
                 Node::Block(text) => (text, Node::Block),
                 Node::Null | Node::Bool(_) | Node::Int(_) | Node::Seq(_) | Node::Map(_) => return,
             };
             if let Some(value) = open(text) {
-                found.borrow_mut().push(Open {
-                    place,
+                found.borrow_mut().push(Placeholder {
+                    span,
                     column,
                     node,
                     value,
@@ -71,14 +71,14 @@ impl<T> Form<T> {
         out.reserve(self.text.len());
         let mut done = 0;
         for open in &self.open {
-            out.push_str(&self.text[done..open.place.start]);
+            out.push_str(&self.text[done..open.span.start]);
             print::string(
                 out,
                 self.format,
                 &(open.node)(fill(&open.value)),
                 open.column,
             );
-            done = open.place.end;
+            done = open.span.end;
         }
         out.push_str(&self.text[done..]);
     }
@@ -86,7 +86,7 @@ impl<T> Form<T> {
 
 #[cfg(test)]
 mod tests {
-    use crate::{Form, Node, commented, map, seq};
+    use crate::{Node, Template, commented, map, seq};
 
     #[test]
     fn a_filled_form_is_the_text_of_the_filled_tree() {
@@ -101,7 +101,7 @@ mod tests {
         for value in ["plain", "no", "a: \"b\"", "", "two\nlines\n"] {
             let filled =
                 tree.map_strings(&|text| if text == "?" { value } else { text }.to_owned());
-            let print = |form: Form<()>| {
+            let print = |form: Template<()>| {
                 let mut out = "before\n".to_owned();
                 form.fill(&mut out, |()| value.to_owned());
                 out
@@ -109,10 +109,10 @@ mod tests {
             for column in [0, 4] {
                 let mut expected = "before\n".to_owned();
                 filled.print(&mut expected, column);
-                assert_eq!(print(Form::yaml(&tree, column, open)), expected);
+                assert_eq!(print(Template::yaml(&tree, column, open)), expected);
             }
             let expected = format!("before\n{}", filled.to_json());
-            assert_eq!(print(Form::json(&tree, open)), expected);
+            assert_eq!(print(Template::json(&tree, open)), expected);
         }
     }
 }

@@ -4,16 +4,16 @@ use serde_json::Value;
 use super::*;
 
 /// What a reader must see, built without the printer.
-fn meaning(node: &Node) -> Value {
+fn expected_value(node: &Node) -> Value {
     match node {
         Node::Null => Value::Null,
         Node::Bool(value) => Value::Bool(*value),
         Node::Int(value) => Value::from(*value),
         Node::Str(text) | Node::Block(text) => Value::String(text.clone()),
-        Node::Seq(items) => items.iter().map(meaning).collect(),
+        Node::Seq(items) => items.iter().map(expected_value).collect(),
         Node::Map(entries) => entries
             .iter()
-            .map(|(key, value)| (key.to_string(), meaning(value)))
+            .map(|(key, value)| (key.to_string(), expected_value(value)))
             .collect(),
     }
 }
@@ -42,7 +42,7 @@ fn round_trip(node: &Node) {
             node.clone(),
         ]),
     ] {
-        let expected = meaning(&placed);
+        let expected = expected_value(&placed);
         let yaml = document("a header: with ! marks", &placed);
         // Text of its own, so that key order counts too.
         assert_eq!(

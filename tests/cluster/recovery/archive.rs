@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use anyhow::{Context as _, Result, ensure};
-use lurus_e2e::compose::{Inside, Project};
+use lurus_e2e::compose::{ContainerExec, Project};
 use lurus_e2e::contract;
 use lurus_e2e::shell::LocalShell;
 
@@ -36,7 +36,7 @@ const CONTENT: &str = "COPY (SELECT count(*), coalesce(sum(id), 0), \
     (SELECT tableowner FROM pg_tables WHERE tablename = 'lurus_e2e_dropped') FROM lurus_e2e_dropped) TO STDOUT";
 
 /// The database that is damaged, beside that of the clients.
-const BESIDE: &str = "lurus_e2e_beside";
+const SECOND_DATABASE: &str = "lurus_e2e_beside";
 
 /// Fills this database. Its sort order, its rights and its settings are not those that a new database has.
 const ROWS: &str = "CREATE TABLE orders AS SELECT generate_series(1, 5000) AS id; \
@@ -84,29 +84,33 @@ impl Database {
     }
 
     /// Makes another database on the same servers, with rows in it.
-    pub(super) async fn beside(&self, inside: &impl Inside, primary: &str) -> Result<Self> {
+    pub(super) async fn create_second(
+        &self,
+        inside: &impl ContainerExec,
+        primary: &str,
+    ) -> Result<Self> {
         let create = format!(
-            "CREATE DATABASE {BESIDE} OWNER \"{}\" TEMPLATE template0 LOCALE 'C'",
+            "CREATE DATABASE {SECOND_DATABASE} OWNER \"{}\" TEMPLATE template0 LOCALE 'C'",
             self.owner()
         );
         self.sql(inside, primary, &create).await?;
         let mut beside = self.clone();
-        beside.0.database = BESIDE.to_owned();
+        beside.0.database = SECOND_DATABASE.to_owned();
         beside.sql(inside, primary, ROWS).await?;
         Ok(beside)
     }
 
-    /// Everything that a client notices of a database that [`Self::beside`] made.
-    pub(super) async fn state(&self, inside: &impl Inside, primary: &str) -> Result<String> {
+    /// Everything that a client notices of a database that [`Self::create_second`] made.
+    pub(super) async fn state(&self, inside: &impl ContainerExec, primary: &str) -> Result<String> {
         self.sql(inside, primary, STATE).await
     }
 
-    pub(super) async fn damage(&self, inside: &impl Inside, primary: &str) -> Result<()> {
+    pub(super) async fn damage(&self, inside: &impl ContainerExec, primary: &str) -> Result<()> {
         self.sql(inside, primary, DAMAGE).await.map(drop)
     }
 
     /// The time of the server: `2026-12-20 14:05:00 UTC`.
-    pub(super) async fn now(&self, inside: &impl Inside, primary: &str) -> Result<String> {
+    pub(super) async fn now(&self, inside: &impl ContainerExec, primary: &str) -> Result<String> {
         self.sql(inside, primary, NOW).await
     }
 
@@ -116,18 +120,26 @@ impl Database {
     }
 
     /// Makes the table from all rows that are committed now. Returns its content.
-    pub(super) async fn fill(&self, inside: &impl Inside, primary: &str) -> Result<String> {
+    pub(super) async fn fill(&self, inside: &impl ContainerExec, primary: &str) -> Result<String> {
         let owner = self.owner();
         let fill = format!("{FILL}; ALTER TABLE {TABLE} OWNER TO \"{owner}\"");
         self.sql(inside, primary, &fill).await?;
         self.content(inside, primary).await
     }
 
-    pub(super) async fn content(&self, inside: &impl Inside, primary: &str) -> Result<String> {
+    pub(super) async fn content(
+        &self,
+        inside: &impl ContainerExec,
+        primary: &str,
+    ) -> Result<String> {
         self.sql(inside, primary, CONTENT).await
     }
 
-    pub(super) async fn drop_table(&self, inside: &impl Inside, primary: &str) -> Result<()> {
+    pub(super) async fn drop_table(
+        &self,
+        inside: &impl ContainerExec,
+        primary: &str,
+    ) -> Result<()> {
         self.sql(inside, primary, DROP).await.map(drop)
     }
 
@@ -136,7 +148,7 @@ impl Database {
         let name = project.name();
         let list =
             format!("docker compose -p {name} exec -T {primary} sh /etc/pgbackrest/dropped.sh 1");
-        // It may take longer than `Inside::exec` waits.
+        // It may take longer than `ContainerExec::exec` waits.
         let printed = LocalShell("/".into()).types(&list).await?;
         let position = last_drop(&printed).filter(|_| printed.contains(&self.0.database));
         let position = position.with_context(|| format!("the drop is not in:\n{printed}"))?;
@@ -144,7 +156,11 @@ impl Database {
     }
 
     /// Ends the current segment, so that it can be sent. Returns its name.
-    pub(super) async fn switch(&self, inside: &impl Inside, primary: &str) -> Result<String> {
+    pub(super) async fn switch(
+        &self,
+        inside: &impl ContainerExec,
+        primary: &str,
+    ) -> Result<String> {
         let printed = self.sql(inside, primary, SWITCH).await?;
         let segment = printed.split_whitespace().next();
         segment.map(str::to_owned).context("no segment has ended")
@@ -153,7 +169,7 @@ impl Database {
     /// Whether the archive has this segment. The server sends one after the other.
     pub(super) async fn has_sent(
         &self,
-        inside: &impl Inside,
+        inside: &impl ContainerExec,
         primary: &str,
         segment: &str,
     ) -> Result<()> {
@@ -166,20 +182,28 @@ impl Database {
     }
 
     /// Whether a member can read its archive.
-    pub(super) async fn reaches_archive(&self, inside: &impl Inside, member: &str) -> Result<()> {
+    pub(super) async fn reaches_archive(
+        &self,
+        inside: &impl ContainerExec,
+        member: &str,
+    ) -> Result<()> {
         let list = ["pgbackrest", "repo-ls"].map(str::to_owned);
         inside.exec(member, &list).await.map(drop)
     }
 
     /// Waits for a backup to begin, and keeps it from ending.
-    pub(super) async fn hold_backup(&self, inside: &impl Inside, primary: &str) -> Result<()> {
+    pub(super) async fn hold_backup(
+        &self,
+        inside: &impl ContainerExec,
+        primary: &str,
+    ) -> Result<()> {
         self.sql(inside, primary, HOLD).await.map(drop)
     }
 
     /// Runs a statement in the database of the clients.
     pub(super) async fn sql(
         &self,
-        inside: &impl Inside,
+        inside: &impl ContainerExec,
         member: &str,
         statement: &str,
     ) -> Result<String> {

@@ -11,7 +11,7 @@ use lurus_e2e::wait::{self, INTERVAL};
 use serde_json::json;
 
 use super::data_age::Span;
-use super::{PROGRAM, READY, Trial};
+use super::{PROGRAM, READY, RecoveryTest};
 
 /// The images that only this test uses, written as the other pins are.
 const IMAGES: &str = include_str!("images.toml");
@@ -24,7 +24,7 @@ fn image() -> &'static str {
     IMAGES.split('"').nth(1).unwrap_or_default()
 }
 
-impl Trial {
+impl RecoveryTest {
     /// Moves the backups, as an operator does who adds a bucket to the description. Leaves them where they are if there is no image of
     /// an S3 server.
     pub(super) async fn move_to_bucket(&mut self) -> Result<()> {
@@ -53,23 +53,23 @@ impl Trial {
         self.score.check("", title, named);
         let keys = format!("{}/moto-api/reset-auth", bucket.store);
         let every = ["--header", "Content-Type: text/plain", "--data", "inf"];
-        self.ask_store(&every, &keys).await?;
+        self.request_store(&every, &keys).await?;
         let named = self.refuses("NoSuchBucket").await;
         let title = "the repository says that its bucket is missing";
         self.score.check("", title, named);
         let place = format!("{}/{}", bucket.store, bucket.name);
-        self.ask_store(&["--request", "PUT"], &place).await?;
+        self.request_store(&["--request", "PUT"], &place).await?;
 
         let start = Instant::now();
         let step = "first backups in a bucket";
         self.first_copies = self.each(step, |store| store.copy.as_str()).await;
-        self.judge_pause(step, start);
+        self.check_pause(step, start);
         self.survivor = None;
         Ok(())
     }
 
     /// Compares how long a write took during the first copies, which are full, with how long it took in a `quiet` time.
-    pub(super) fn judge_load(&mut self, quiet: Span) {
+    pub(super) fn check_load(&mut self, quiet: Span) {
         for (store, busy) in self.claims.stores.iter().zip(&self.first_copies) {
             let component = &store.component;
             let times = (
@@ -91,13 +91,13 @@ impl Trial {
     /// How long a write to a component took, on average.
     fn write_time(&self, component: &str, during: Span) -> Option<Duration> {
         let lanes = self.lanes.iter().enumerate();
-        let own = lanes.filter(|(_, lane)| {
+        let service_lanes = lanes.filter(|(_, lane)| {
             let service = &self.services[lane.service];
             service.component() == component
         });
-        let times = own.filter_map(|(client, lane)| {
-            let pace = self.marks.pace(client, during)?;
-            Some(pace.saturating_sub(lane.pace))
+        let times = service_lanes.filter_map(|(client, lane)| {
+            let pace = self.marks.write_interval(client, during)?;
+            Some(pace.saturating_sub(lane.interval))
         });
         let times: Vec<Duration> = times.collect();
         let count = u32::try_from(times.len()).ok()?;
@@ -107,9 +107,13 @@ impl Trial {
     /// Starts an S3 server beside the repository.
     async fn start_store(&self, service: &str, image: &str) -> Result<()> {
         let repository = &self.claims.repository;
-        let beside = self.project.layout().service(repository);
-        let beside = beside.with_context(|| format!("there is no {repository}"))?;
-        let networks = beside.0["networks"].as_object().into_iter().flatten();
+        let repository_service = self.project.layout().service(repository);
+        let repository_service =
+            repository_service.with_context(|| format!("there is no {repository}"))?;
+        let networks = repository_service.0["networks"]
+            .as_object()
+            .into_iter()
+            .flatten();
         let networks: Vec<&String> = networks.map(|(name, _)| name).collect();
         let store = json!({
             "image": image,
@@ -128,21 +132,21 @@ impl Trial {
     }
 
     /// Sends a request to the store, with these options of `curl`.
-    async fn ask_store(&self, options: &[&str], address: &str) -> Result<()> {
-        let words = [
+    async fn request_store(&self, options: &[&str], address: &str) -> Result<()> {
+        let args = [
             &["curl", "--silent", "--show-error", "--fail"],
             options,
             &[address],
         ]
         .concat();
-        self.ask_repository(&words).await.map(drop)
+        self.query_repository(&args).await.map(drop)
     }
 
     /// Waits until the repository gives this reason why no backups can be kept.
     async fn refuses(&self, reason: &str) -> Result<()> {
         let what = "the repository refuses backups";
         wait::until(what, READY, INTERVAL, async || {
-            let Err(why) = self.ask_repository(&["python3", PROGRAM, "check"]).await else {
+            let Err(why) = self.query_repository(&["python3", PROGRAM, "check"]).await else {
                 bail!("it says that they can be kept");
             };
             ensure!(format!("{why:#}").contains(reason), "it says {why:#}");

@@ -6,7 +6,7 @@
 use anyhow::{Context as _, Result, ensure};
 use serde_json::json;
 
-use super::Trial;
+use super::RecoveryTest;
 
 /// The name of the server outside among the services.
 const SERVICE: &str = "e2e-publisher";
@@ -20,7 +20,7 @@ const SCRIPT: &str = include_str!("publisher.sh");
 /// What it says to a second reader.
 const REFUSED: &str = "is active for PID";
 
-impl Trial {
+impl RecoveryTest {
     /// Lets the first database receive the changes of a server outside.
     pub(super) async fn receive_changes(&self) -> Result<()> {
         let Some(database) = self.databases.first() else {
@@ -29,9 +29,12 @@ impl Trial {
         let primary = self.primary(database).await?;
         let layout = self.project.layout();
         let member = layout.service(&primary).context("it is not a service")?;
-        let beside = layout.service(&self.claims.repository);
-        let beside = beside.context("the repository is not a service")?;
-        let networks = beside.0["networks"].as_object().into_iter().flatten();
+        let repository_service = layout.service(&self.claims.repository);
+        let repository_service = repository_service.context("the repository is not a service")?;
+        let networks = repository_service.0["networks"]
+            .as_object()
+            .into_iter()
+            .flatten();
         let networks: Vec<&String> = networks.map(|(name, _)| name).collect();
         let mut file = json!({"services": {}});
         file["services"][SERVICE] = json!({
@@ -76,7 +79,7 @@ impl Trial {
     }
 
     /// Checks that nobody else wanted them since `before`.
-    pub(super) async fn judge_rivals(&mut self, before: usize) {
+    pub(super) async fn check_no_contention(&mut self, before: usize) {
         let outcome = self.rivals().await.and_then(|now| {
             ensure!(
                 now == before,

@@ -42,17 +42,17 @@ pub(super) struct RestoreCommand {
 impl RestoreCommand {
     /// Returns everything that the command prints. So does its error.
     pub(super) async fn run(&self, store: &str, options: &[&str]) -> Result<String> {
-        let mut words = vec!["restore", &self.cluster, store, "--on", "local", "--yes"];
-        words.extend(options);
-        let shown = format!("cargo xtask {}", quoted(&words));
-        eprintln!("    $ {shown}");
+        let mut args = vec!["restore", &self.cluster, store, "--on", "local", "--yes"];
+        args.extend(options);
+        let display = format!("cargo xtask {}", quoted(&args));
+        eprintln!("    $ {display}");
         let mut command = Command::new(&self.program);
         command.args([FOR_TEST, "--generated"]).arg(&self.generated);
-        command.args(words).env("NO_COLOR", "1");
-        let output = process::output(&shown, "cargo xtask", command, LINE).await?;
+        command.args(args).env("NO_COLOR", "1");
+        let output = process::output(&display, "cargo xtask", command, LINE).await?;
         let printed = [output.stdout, output.stderr].concat();
         let printed = String::from_utf8_lossy_owned(printed);
-        ensure!(output.status.success(), "`{shown}` failed:\n{printed}");
+        ensure!(output.status.success(), "`{display}` failed:\n{printed}");
         Ok(printed)
     }
 }

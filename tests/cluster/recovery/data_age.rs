@@ -10,7 +10,7 @@ use lurus_e2e::lane::Lane;
 
 /// When each client had tried how many writes. A client numbers its writes.
 #[derive(Debug, Default)]
-pub(super) struct Marks(RefCell<Vec<(Instant, Vec<u64>)>>);
+pub(super) struct WriteProgress(RefCell<Vec<(Instant, Vec<u64>)>>);
 
 /// A time, from its beginning to its end.
 pub(super) type Span = (Instant, Instant);
@@ -18,7 +18,7 @@ pub(super) type Span = (Instant, Instant);
 /// The time between two marks, and so how exactly a loss is known.
 const OFTEN: Duration = Duration::from_secs(1);
 
-impl Marks {
+impl WriteProgress {
     /// Does some work, and notes meanwhile how far the clients are.
     pub(super) async fn during<T>(&self, lanes: &[Lane], work: impl Future<Output = T>) -> T {
         let mut work = std::pin::pin!(work);
@@ -44,7 +44,7 @@ impl Marks {
     }
 
     /// The time from one write of a client to its next one, on average; `None` if it did not write.
-    pub(super) fn pace(&self, client: usize, (from, to): Span) -> Option<Duration> {
+    pub(super) fn write_interval(&self, client: usize, (from, to): Span) -> Option<Duration> {
         let marks = self.0.borrow();
         let mut inside = marks.iter().filter(|(at, _)| (from..=to).contains(at));
         let ((began, before), (ended, after)) = (inside.next()?, inside.next_back()?);
@@ -60,14 +60,14 @@ mod tests {
 
     #[test]
     fn a_loss_begins_when_its_first_write_was_not_there_yet() {
-        let (marks, zero) = (Marks::default(), Instant::now());
+        let (marks, zero) = (WriteProgress::default(), Instant::now());
         let at = |seconds| zero + Duration::from_secs(seconds);
         for (seconds, tried) in [(0, 0), (1, 40), (2, 80), (3, 80)] {
             marks.note(at(seconds), vec![tried, 0]);
         }
         let since = |first| marks.since(0, first, at(5)).as_secs();
         assert_eq!([since(1), since(40), since(41), since(81)], [5, 5, 4, 2]);
-        let pace = |from, to| marks.pace(0, (at(from), at(to)));
+        let pace = |from, to| marks.write_interval(0, (at(from), at(to)));
         assert_eq!(pace(0, 2), Some(Duration::from_millis(25)));
         assert_eq!([pace(2, 3), pace(3, 9)], [None, None]);
     }

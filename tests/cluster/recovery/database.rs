@@ -8,13 +8,13 @@ use anyhow::{Context as _, Result, ensure};
 use lurus_e2e::lane;
 use lurus_e2e::shell::LINE;
 
-use super::Trial;
+use super::RecoveryTest;
 use super::archive::{Database, TABLE};
 
 /// Longer than a second, because a recovery target is given in whole seconds.
 pub(super) const LATER: Duration = Duration::from_millis(1100);
 
-impl Trial {
+impl RecoveryTest {
     /// Drops a table, and restores it to the WAL position of the drop.
     pub(super) async fn drop_table(&mut self, database: &Database) -> Result<()> {
         let step = "a table is dropped";
@@ -39,7 +39,7 @@ impl Trial {
         let step = "a database is damaged";
         eprintln!("{step}");
         let primary = self.primary(database).await?;
-        let damaged = database.beside(&self.project, &primary).await?;
+        let damaged = database.create_second(&self.project, &primary).await?;
         let before = damaged.state(&self.project, &primary).await?;
         self.go_on(LATER).await;
         let time = database.now(&self.project, &primary).await?;
@@ -74,7 +74,7 @@ impl Trial {
         let title = format!("{component}: the restore meets the RTO ({step})");
         let outcome = store.allows(Duration::ZERO, took);
         self.score.check(component, &title, outcome);
-        self.judge_pause(step, start);
+        self.check_pause(step, start);
         Ok(())
     }
 }

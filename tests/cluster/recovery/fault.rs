@@ -10,18 +10,18 @@ use anyhow::{Context as _, Result, ensure};
 use lurus_e2e::shell::LINE;
 use lurus_e2e::wait::{self, INTERVAL};
 
-use super::Trial;
+use super::RecoveryTest;
 use super::archive::{Database, after_hole};
 use super::database::LATER;
-use super::wal_queue::Queue;
+use super::wal_queue::WalQueue;
 
 /// How long the repository is away: longer than the timeouts of pgBackRest and the pause of PostgreSQL's archiver, of a minute each.
-const AWAY: Duration = Duration::from_secs(90);
+const DOWNTIME: Duration = Duration::from_secs(90);
 
 /// The time limit until a backup that was asked for begins.
 const BEGINS: Duration = Duration::from_secs(60);
 
-impl Trial {
+impl RecoveryTest {
     /// Stops the repository for a while, in which segments of the log end. The archive must have them all afterwards.
     pub(super) async fn miss_repository(&mut self, database: &Database) -> Result<()> {
         let step = "the repository is away";
@@ -30,19 +30,19 @@ impl Trial {
         let repository = &self.claims.repository;
         let start = Instant::now();
         self.project.kill(from_ref(repository)).await?;
-        while start.elapsed() < AWAY {
+        while start.elapsed() < DOWNTIME {
             database.switch(&self.project, &primary).await?;
-            self.go_on(AWAY / 6).await;
+            self.go_on(DOWNTIME / 6).await;
         }
         self.project.start(repository).await?;
         let bound = self.bounds.rejoin;
         let back = Instant::now();
         let sent = self.archived(database, &primary).await;
         self.score
-            .happened(step, "all is in the archive", back, bound);
+            .record_event(step, "all is in the archive", back, bound);
         let title = format!(
             "{component}: the WAL of {} s is archived later",
-            AWAY.as_secs()
+            DOWNTIME.as_secs()
         );
         self.score.check(component, &title, sent);
         let whole = self.moments(component).await.and_then(|moments| {
@@ -54,7 +54,7 @@ impl Trial {
         });
         let title = format!("{component}: point-in-time recovery has no gap");
         self.score.check(component, &title, whole);
-        self.judge_pause(step, start);
+        self.check_pause(step, start);
         Ok(())
     }
 
@@ -66,7 +66,7 @@ impl Trial {
         let (component, primary) = (&database.0.component, self.primary(database).await?);
         let repository = self.claims.repository.clone();
         let start = Instant::now();
-        let queue = Queue::close(self.project.layout(), &primary)?;
+        let queue = WalQueue::close(self.project.layout(), &primary)?;
         self.project.kill(from_ref(&repository)).await?;
         // The server takes what is dropped for sent.
         self.archived(database, &primary).await?;
@@ -91,9 +91,9 @@ impl Trial {
         let title =
             format!("{component}: a gap in its WAL archive is detected, and a new backup is made");
         self.score.check(component, &title, copied);
-        self.score.happened(step, "the new backup", start, LINE);
-        self.judge_pause(step, start);
-        self.ask_in_gap(database, &moment).await
+        self.score.record_event(step, "the new backup", start, LINE);
+        self.check_pause(step, start);
+        self.restore_in_gap(database, &moment).await
     }
 
     /// Kills the primary while it is copied. The next backup is made of its successor.
@@ -128,8 +128,9 @@ impl Trial {
         let copied = self.marks.during(&self.lanes, work).await;
         let title = format!("{component}: the next backup is made of another primary");
         self.score.check(component, &title, copied.map(drop));
-        self.score.happened(step, "the next backup", start, LINE);
+        self.score
+            .record_event(step, "the next backup", start, LINE);
         self.project.start(&primary).await?;
-        self.wait_whole(self.bounds.rejoin).await
+        self.wait_healthy(self.bounds.rejoin).await
     }
 }

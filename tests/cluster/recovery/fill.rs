@@ -4,15 +4,15 @@
 //! In: the services of the cluster. Out: a stream with many subjects, and a Redis Cluster in which some keys expire soon.
 
 use anyhow::{Context as _, Result};
-use lurus_e2e::compose::Inside as _;
+use lurus_e2e::compose::ContainerExec as _;
 use lurus_e2e::service::Service;
 
-use super::Trial;
+use super::RecoveryTest;
 
 /// Fills one member of a Redis Cluster. Its argument is the port.
 const SCRIPT: &str = include_str!("fill.sh");
 
-impl Trial {
+impl RecoveryTest {
     pub(super) async fn fill_stores(&self) -> Result<()> {
         eprintln!("filling the stores");
         for service in &self.services {
@@ -23,8 +23,8 @@ impl Trial {
         }
         for member in self.redis.iter().flat_map(|entry| &entry.members) {
             let port = member.address.socket().port().to_string();
-            let words = ["sh", "-c", SCRIPT, "fill.sh", &port].map(str::to_owned);
-            self.project.exec(&member.service, &words).await?;
+            let args = ["sh", "-c", SCRIPT, "fill.sh", &port].map(str::to_owned);
+            self.project.exec(&member.service, &args).await?;
         }
         Ok(())
     }

@@ -9,10 +9,10 @@ use anyhow::Result;
 use lurus_e2e::lane::{self, Lane};
 use lurus_e2e::wait::{self, INTERVAL};
 
-use super::Trial;
+use super::RecoveryTest;
 use super::claims::Host;
 
-impl Trial {
+impl RecoveryTest {
     /// Deletes every container and every volume of a host, and brings its members back as the runbook says.
     pub(super) async fn lose_host(&mut self) -> Result<()> {
         let step = "a host is lost with everything on it";
@@ -34,15 +34,15 @@ impl Trial {
         // Whoever only knows an address of this host is cut off.
         let layout = self.project.layout();
         let stands = |lane: &&Lane| {
-            let door = lane.door.and_then(|address| layout.door(address));
-            door.is_none_or(|door| !lost.all.iter().any(|own| own == door))
+            let entry_point = lane.address.and_then(|address| layout.service_at(address));
+            entry_point.is_none_or(|entry_point| !lost.all.iter().any(|own| own == entry_point))
         };
         let standing: Vec<&Lane> = self.lanes.iter().filter(stands).collect();
         let bound = self.bounds.postgres;
         let what = "the members on other hosts take over";
         let over = wait::until(what, bound, INTERVAL, async || {
             let mut standing = standing.iter();
-            standing.try_for_each(|lane| lane.must(|ledger| ledger.answers_since(dead)))
+            standing.try_for_each(|lane| lane.expect(|ledger| ledger.answers_since(dead)))
         });
         let over = self.marks.during(&self.lanes, over).await;
         let during = (killed, Instant::now());
@@ -59,11 +59,11 @@ impl Trial {
         let (start, bound) = (Instant::now(), self.bounds.rejoin);
         let work = self.follow(steps, &lost.all);
         self.marks.during(&self.lanes, work).await?;
-        let whole = self.wait_whole(bound).await;
+        let health = self.wait_healthy(bound).await;
         let title = format!("every member of {name} gets its data back from the others");
-        self.score.check("", &title, whole);
+        self.score.check("", &title, health);
         let event = "every member has joined";
-        self.score.happened(step, event, start, bound);
+        self.score.record_event(step, event, start, bound);
         let (mended, bound) = (Instant::now(), self.bounds.others);
         lane::recover(&self.lanes, mended, bound, &mut self.score, step).await;
         Ok(())

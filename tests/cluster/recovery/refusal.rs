@@ -2,13 +2,13 @@
 
 use anyhow::{Result, anyhow};
 
-use super::Trial;
+use super::RecoveryTest;
 use super::archive::Database;
 
 /// A moment before the first copy.
 const EARLY: &str = "2000-01-01 00:00:00+00";
 
-impl Trial {
+impl RecoveryTest {
     /// Types each restore while clients write.
     pub(super) async fn restore_by_mistake(&mut self) {
         eprintln!("restores into stores that run");
@@ -34,18 +34,19 @@ impl Trial {
         }
     }
 
-    pub(super) async fn ask_too_early(&mut self, database: &Database) -> Result<()> {
+    pub(super) async fn restore_too_early(&mut self, database: &Database) -> Result<()> {
         let title = "too early a recovery target gets a list of valid ones";
-        self.must_refuse(database, EARLY, " from 20", title).await
+        self.expect_refusal(database, EARLY, " from 20", title)
+            .await
     }
 
-    pub(super) async fn ask_in_gap(&mut self, database: &Database, time: &str) -> Result<()> {
+    pub(super) async fn restore_in_gap(&mut self, database: &Database, time: &str) -> Result<()> {
         let title = "a recovery target in a WAL gap gets the gap named";
         let reason = " is in a gap of the WAL archive";
-        self.must_refuse(database, time, reason, title).await
+        self.expect_refusal(database, time, reason, title).await
     }
 
-    async fn must_refuse(
+    async fn expect_refusal(
         &mut self,
         database: &Database,
         time: &str,

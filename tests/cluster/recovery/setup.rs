@@ -21,7 +21,7 @@ use lurus_spec::component::Cluster;
 use lurus_spec::literal::Name;
 use lurus_spec::localization::Words;
 use lurus_spec::model::Recovery;
-use lurus_spec::plan::{Act, Instruction, Kind, Member, Plan, Platform as _, Procedure};
+use lurus_spec::plan::{Instruction, Kind, Member, MemberAction, Plan, Platform as _, Procedure};
 use lurus_spec::product::backups::{Backups, Bucket};
 use lurus_spec::product::etcd::Etcd;
 use lurus_spec::product::in_test_bucket;
@@ -110,7 +110,7 @@ pub(super) fn prepare(files: &Files, name: &str, root: &Utf8Path) -> Result<(Com
         })
     });
     let repository = only(plan, backups.as_str())?;
-    let start = Local.command(plan, repository, &Act::Start);
+    let start = Local.command(plan, repository, &MemberAction::Start);
     let start = start.with_context(|| missing("way to start its repository"))?;
     let port = repository.port("metrics").map(|port| port.to_string());
     let inside = format!("{}/{}", compiled.name, Local.name());
@@ -162,20 +162,27 @@ fn part<'p>(plan: &'p Plan, clients: &Value, backups: &Name) -> BTreeSet<&'p str
         .iter()
         .filter_map(|protocol| clients[protocol].as_array());
     let entries = entries.flatten();
-    let doors = entries
+    let entry_points = entries
         .clone()
         .filter_map(|entry| entry["write"].as_array());
-    let doors = doors.flatten().map(|door| &door["service"]);
+    let entry_points = entry_points
+        .flatten()
+        .map(|entry_point| &entry_point["service"]);
     let components = entries.map(|entry| &entry["component"]);
-    let named = components.chain(doors).filter_map(Value::as_str);
+    let named = components.chain(entry_points).filter_map(Value::as_str);
     let named: BTreeSet<&str> = named.chain([backups.as_str()]).collect();
     let leads = |member: &Member| named.contains(member.name.as_str());
     let workloads = plan.workloads.iter().filter(|workload| {
         named.contains(workload.component.as_str()) || workload.members.iter().any(leads)
     });
-    let mut part: BTreeSet<&str> = workloads.map(|own| own.component.as_str()).collect();
+    let mut part: BTreeSet<&str> = workloads
+        .map(|other_workload| other_workload.component.as_str())
+        .collect();
     loop {
-        let component = |group| plan.workload(group).map(|own| own.component.as_str());
+        let component = |group| {
+            plan.workload(group)
+                .map(|other_workload| other_workload.component.as_str())
+        };
         let flows = plan.flows.iter();
         let reached =
             flows.filter(|flow| component(&flow.from).is_some_and(|from| part.contains(from)));
@@ -225,7 +232,7 @@ fn only<'p>(plan: &'p Plan, group: &str) -> Result<&'p Member> {
 
 /// The command that runs a task now.
 fn repeat(plan: &Plan, task: &str) -> Result<String> {
-    let command = Local.command(plan, only(plan, task)?, &Act::Repeat);
+    let command = Local.command(plan, only(plan, task)?, &MemberAction::Repeat);
     command.with_context(|| missing(&format!("way to run {task}")))
 }
 
@@ -277,15 +284,15 @@ fn host(
     part: &BTreeSet<&str>,
     repository: &Member,
 ) -> Result<Option<Host>> {
-    let order = plan.order.iter().map(|turn| &turn.component);
+    let order = plan.order.iter().map(|start_step| &start_step.component);
     let order: Vec<&Name> = order.filter(|own| part.contains(own.as_str())).collect();
     let mut failures: Vec<&Instruction> = Vec::new();
     for own in &order {
         let procedure = volume_lost(cluster, plan, own)?.into_iter();
         failures.extend(procedure.flat_map(|procedure| &procedure.steps));
     }
-    let mut acts = failures.iter().flat_map(|step| &step.acts);
-    let example = acts.find(|(_, act)| *act == Act::Erase);
+    let mut acts = failures.iter().flat_map(|step| &step.actions);
+    let example = acts.find(|(_, act)| *act == MemberAction::Erase);
     let example = example.and_then(|(name, _)| plan.member(name));
     let host = example.map(|(_, member)| &member.host);
     let Some(host) = host.filter(|host| **host != repository.host) else {
@@ -293,10 +300,10 @@ fn host(
     };
 
     let starts = order.iter().map(|own| {
-        let says = Words::new(format!("Start {own}:"), format!("启动 {own}："));
+        let description = Words::new(format!("Start {own}:"), format!("启动 {own}："));
         let members = started(plan, own).filter(|member| member.host == *host);
-        members.fold(Instruction::say(says), |step, member| {
-            step.and(&member.name, Act::Start)
+        members.fold(Instruction::text_only(description), |step, member| {
+            step.and(&member.name, MemberAction::Start)
         })
     });
     let starts = starts.map(|step| RunbookStep::new(&Local, plan, &step));

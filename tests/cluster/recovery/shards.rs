@@ -11,7 +11,7 @@ use lurus_e2e::service;
 use lurus_e2e::shell::LINE;
 use serde_json::json;
 
-use super::{Trial, WRITER};
+use super::{RecoveryTest, WRITER};
 
 /// The name of the other cluster among the services.
 const SERVICE: &str = "e2e-shards";
@@ -25,14 +25,14 @@ const SCRIPT: &str = include_str!("shards.sh");
 /// The variable that says which cluster gets a copy.
 const SERVERS: &str = "REDIS_SERVERS";
 
-impl Trial {
+impl RecoveryTest {
     /// Copies each Redis Cluster, and puts the copy into another one with a shard more. Nobody may write meanwhile.
     pub(super) async fn change_shards(&mut self) {
         let step = "a backup is restored into more shards";
         for entry in &self.redis {
             eprintln!("{step}");
             let (component, start) = (&entry.component, Instant::now());
-            let outcome = self.restore_beside(entry).await;
+            let outcome = self.restore_to_second_cluster(entry).await;
             let (found, outcome) = match outcome {
                 Ok(found) => (found.to_string(), Ok(())),
                 Err(why) => ("the".to_owned(), Err(why)),
@@ -42,12 +42,12 @@ impl Trial {
             );
             self.score.check(component, &title, outcome);
             self.score
-                .happened(step, "backed up, restored and read", start, LINE);
+                .record_event(step, "backed up, restored and read", start, LINE);
         }
     }
 
     /// Returns how many acknowledged writes the other cluster has, and fails if one is missing.
-    async fn restore_beside(&self, entry: &RedisCluster) -> Result<usize> {
+    async fn restore_to_second_cluster(&self, entry: &RedisCluster) -> Result<usize> {
         let component = &entry.component;
         let restore = format!(" restore {component}");
         let lines = self.claims.site.iter().flat_map(|step| &step.lines);

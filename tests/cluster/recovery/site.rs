@@ -10,7 +10,7 @@ use lurus_e2e::lane;
 use lurus_e2e::results::show;
 use lurus_spec::targets::compose::{ComposeService, ServiceKind};
 
-use super::Trial;
+use super::RecoveryTest;
 
 /// How long clients write after the last segment that the test asked for, beyond the claim: long enough that PostgreSQL has sent
 /// another one by itself.
@@ -20,13 +20,13 @@ const BEYOND: Duration = Duration::from_secs(15);
 const LONG: Duration = Duration::from_secs(120);
 
 /// Services that are lost at once.
-pub(super) struct Lost {
+pub(super) struct LostServices {
     pub(super) all: Vec<String>,
     /// Those of them that run all the time.
     pub(super) servers: Vec<String>,
 }
 
-impl Trial {
+impl RecoveryTest {
     /// Deletes every volume but that of the survivor, and brings the site back as the runbook says.
     pub(super) async fn lose_everything(&mut self) -> Result<()> {
         let step = match &self.survivor {
@@ -44,7 +44,7 @@ impl Trial {
         }
         let quiet = Instant::now();
         self.go_on(claimed + BEYOND).await;
-        self.judge_load((quiet, Instant::now()));
+        self.check_load((quiet, Instant::now()));
 
         eprintln!("{step}");
         let others = self.services_that(|name, _| self.survivor.as_deref() != Some(name));
@@ -58,8 +58,8 @@ impl Trial {
         let begun = Instant::now();
         self.follow(&self.claims.site, &[]).await?;
         self.project.up(self.bounds.up).await?;
-        self.wait_whole(self.bounds.rejoin).await?;
-        self.judge_return(lost, begun, &sealed).await?;
+        self.wait_healthy(self.bounds.rejoin).await?;
+        self.check_restored_data(lost, begun, &sealed).await?;
         for store in &self.logs {
             let component = &store.entry.component;
             let found = store.read_back(|service| self.project.has(service)).await;
@@ -72,7 +72,10 @@ impl Trial {
     }
 
     /// The services that are about to be lost.
-    pub(super) fn services_that(&self, are_lost: impl Fn(&str, &ComposeService) -> bool) -> Lost {
+    pub(super) fn services_that(
+        &self,
+        are_lost: impl Fn(&str, &ComposeService) -> bool,
+    ) -> LostServices {
         let (mut all, mut servers) = (Vec::new(), Vec::new());
         for (name, service) in self.project.layout().services() {
             if !self.project.has(name) || !are_lost(name, service) {
@@ -83,7 +86,7 @@ impl Trial {
                 servers.push(name.to_owned());
             }
         }
-        Lost { all, servers }
+        LostServices { all, servers }
     }
 
     /// Deletes these services, and every volume that no other one uses.
@@ -100,14 +103,19 @@ impl Trial {
 
     /// Compares what came back with what was acknowledged before the loss. `sealed` says how far each client was when the last
     /// segment of the log ended that was surely sent.
-    async fn judge_return(&mut self, lost: Instant, begun: Instant, sealed: &[u64]) -> Result<()> {
+    async fn check_restored_data(
+        &mut self,
+        lost: Instant,
+        begun: Instant,
+        sealed: &[u64],
+    ) -> Result<()> {
         let metrics = self.metrics().await?;
         for store in &self.claims.stores {
             let component = &store.component;
             let is_archived = self
                 .databases
                 .iter()
-                .any(|own| own.0.component == *component);
+                .any(|entry| entry.0.component == *component);
             let mut missing: Option<Duration> = None;
             let (mut writes, mut is_whole) = (0, true);
             for (client, lane) in self.lanes.iter().enumerate() {

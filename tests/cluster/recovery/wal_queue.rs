@@ -11,7 +11,7 @@ use lurus_e2e::layout::Layout;
 use lurus_spec::targets::compose::programs::LINKED_CONFIG;
 
 /// The queue of a member that lets nothing wait.
-pub(super) struct Queue {
+pub(super) struct WalQueue {
     /// The settings of the program that sends the log. It reads them each time.
     file: PathBuf,
     before: String,
@@ -21,9 +21,9 @@ pub(super) struct Queue {
 const FOLDER: &str = "/etc/pgbackrest";
 
 /// The setting that says how much may wait.
-const ROOM: &str = "archive-push-queue-max=";
+const QUEUE_LIMIT: &str = "archive-push-queue-max=";
 
-impl Queue {
+impl WalQueue {
     /// Lets nothing wait in a member from now on.
     pub(super) fn close(layout: &Layout, member: &str) -> Result<Self> {
         let service = layout.service(member);
@@ -34,7 +34,7 @@ impl Queue {
         let folder = folder.with_context(|| format!("{member} has no files in {FOLDER}"))?;
         let file = Path::new(folder.from).join("pgbackrest.conf");
         let before = read(&file)?;
-        std::fs::write(&file, without_room(&before)?)?;
+        std::fs::write(&file, with_tiny_limit(&before)?)?;
         Ok(Self { file, before })
     }
 
@@ -45,11 +45,11 @@ impl Queue {
 }
 
 /// The settings with room for less than one segment.
-fn without_room(settings: &str) -> Result<String> {
+fn with_tiny_limit(settings: &str) -> Result<String> {
     let mut lines = settings.lines();
-    let room = lines.find(|line| line.starts_with(ROOM));
-    let room = room.context("the settings do not say how much WAL may be queued")?;
-    Ok(settings.replace(room, &format!("{ROOM}1MiB")))
+    let free_space = lines.find(|line| line.starts_with(QUEUE_LIMIT));
+    let free_space = free_space.context("the settings do not say how much WAL may be queued")?;
+    Ok(settings.replace(free_space, &format!("{QUEUE_LIMIT}1MiB")))
 }
 
 #[cfg(test)]
@@ -60,7 +60,7 @@ mod tests {
     fn only_the_room_changes() {
         let settings = "[global:archive-push]\narchive-push-queue-max=5GiB\n\n[pg]\n";
         let closed = settings.replace("5GiB", "1MiB");
-        assert_eq!(without_room(settings).unwrap(), closed);
-        assert!(without_room("[pg]\n").is_err());
+        assert_eq!(with_tiny_limit(settings).unwrap(), closed);
+        assert!(with_tiny_limit("[pg]\n").is_err());
     }
 }

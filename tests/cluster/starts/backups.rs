@@ -8,7 +8,7 @@ use lurus_spec::plan::{Instruction, Plan, Procedure};
 use lurus_spec::targets::local::Local;
 
 /// What a reader replaces in the command that brings a table back.
-const ASKED: &str = "DATABASE TABLE MOMENT";
+const PLACEHOLDERS: &str = "DATABASE TABLE MOMENT";
 
 /// The answer. The position of the moment is in the list that an earlier command has written to this file.
 const ANSWER: &str =
@@ -20,7 +20,7 @@ pub(super) fn first(plan: &Plan) -> Vec<RunbookStep> {
 }
 
 /// The steps before and after a procedure. The restore tests are last, so that they cover what was written since.
-pub(super) fn around(plan: &Plan, component: &str) -> [Vec<RunbookStep>; 2] {
+pub(super) fn surrounding_steps(plan: &Plan, component: &str) -> [Vec<RunbookStep>; 2] {
     let table = find(plan, &format!("table-dropped-{component}"));
     let before = [steps(plan, "made"), table_back(plan, table)].concat();
     [before, steps(plan, "proven")]
@@ -37,7 +37,7 @@ fn steps(plan: &Plan, id: &str) -> Vec<RunbookStep> {
 
 /// Drops a table, and brings it back as the procedure says.
 fn table_back(plan: &Plan, procedure: &Procedure) -> Vec<RunbookStep> {
-    let mut acts = procedure.steps.iter().flat_map(|step| &step.acts);
+    let mut acts = procedure.steps.iter().flat_map(|step| &step.actions);
     let (primary, _) = acts.next().expect("the primary says what was dropped");
     let psql = ["psql", "-qAtd", "postgres", "-c"];
     let statements = [
@@ -64,7 +64,7 @@ fn table_back(plan: &Plan, procedure: &Procedure) -> Vec<RunbookStep> {
 }
 
 fn filled(line: &str) -> String {
-    format!("{} >>moments.txt", line.replace(ASKED, ANSWER))
+    format!("{} >>moments.txt", line.replace(PLACEHOLDERS, ANSWER))
 }
 
 fn typed(plan: &Plan, step: &Instruction) -> RunbookStep {

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use lurus_e2e::local_test::Drill;
+use lurus_e2e::local_test::LocalTest;
 use lurus_e2e::runbook::RunbookStep;
 use lurus_e2e::shell::LocalShell;
 use lurus_e2e::wait;
@@ -14,18 +14,18 @@ use lurus_spec::prelude::Prometheus;
 use lurus_spec::targets::local::Local;
 
 /// The members that this machine cannot run as they are described.
-pub(super) struct Lacking {
+pub(super) struct UnavailableMembers {
     pub(super) images: BTreeSet<String>,
     pub(super) metrics: BTreeSet<String>,
 }
 
 /// Waits until a component has passed each of its gates.
 pub(super) async fn pass(
-    drill: &mut Drill,
+    drill: &mut LocalTest,
     shell: &LocalShell,
     plan: &Plan,
     (component, kind): (&Name, &str),
-    lacking: &Lacking,
+    lacking: &UnavailableMembers,
 ) {
     for gated in plan.gates(component) {
         let title = format!("gate of {component}: {}", gated.gate.claim);
@@ -33,7 +33,7 @@ pub(super) async fn pass(
         let needed: Vec<&String> = if kind == Prometheus::KIND {
             lacking.images.union(&lacking.metrics).collect()
         } else {
-            let members = gated.acts.iter().map(|(member, _)| member.as_str());
+            let members = gated.actions.iter().map(|(member, _)| member.as_str());
             members
                 .filter_map(|member| lacking.images.get(member))
                 .collect()
@@ -44,7 +44,7 @@ pub(super) async fn pass(
         }
         let instruction = Instruction {
             says: title.clone().into(),
-            acts: gated.acts.to_vec(),
+            actions: gated.actions.to_vec(),
             expect: Some(gated.expect.to_owned()),
             until: None,
             gate: None,

@@ -9,7 +9,7 @@ use camino::{Utf8Path, Utf8PathBuf};
 use clap::Parser as _;
 use lurus_commands::tool::Files;
 use lurus_e2e::interrupt::interruptible;
-use lurus_e2e::local_test::{self, Drill};
+use lurus_e2e::local_test::{self, LocalTest};
 use lurus_e2e::runbook::RunbookStep;
 use lurus_e2e::shell::LocalShell;
 use lurus_e2e::{check_monitoring, prepare, use_services};
@@ -19,7 +19,7 @@ use lurus_spec::plan::{Instruction, Plan, Workload};
 use lurus_spec::targets::local::Local;
 use tokio::process::Command;
 
-use super::gates::{self, Lacking};
+use super::gates::{self, UnavailableMembers};
 use super::table::{Case, Extra, PREFIX};
 use super::{Options, backups, clusters, switchover};
 
@@ -87,7 +87,7 @@ pub(super) async fn test(
         .last()
         .context("secrets.sh prints no command")?
         .to_owned();
-    let mut settings = run.drill_options()?;
+    let mut settings = run.test_options()?;
     match case.extra {
         Extra::None | Extra::Backups => {}
         Extra::OnlyStack(stack) => up = up.replace(".distributed.", &format!(".{stack}.")),
@@ -104,26 +104,26 @@ pub(super) async fn test(
     }
     images::build(&local)?;
     let project = plan.identity().project();
-    let mut drill = Drill::open(compiled.known_as(), project, local.as_ref(), settings).await?;
+    let mut drill = LocalTest::open(compiled.known_as(), project, local.as_ref(), settings).await?;
     let outcome = interruptible(run.start_and_use(&mut drill, up)).await;
     drill.conclude(outcome).await
 }
 
 impl Run<'_> {
-    async fn start_and_use(&self, drill: &mut Drill, mut up: String) -> Result<()> {
+    async fn start_and_use(&self, drill: &mut LocalTest, mut up: String) -> Result<()> {
         let unwanted = self
             .plan
             .members()
             .filter(|(workload, _)| !self.starts(workload));
         let unwanted = unwanted.map(|(_, member)| member.name.to_string());
-        let lacking = Lacking {
+        let missing = UnavailableMembers {
             images: prepare(drill, unwanted.collect()).await?,
             metrics: self.unseen(),
         };
-        if !lacking.images.is_empty() {
+        if !missing.images.is_empty() {
             up.push_str(" --pull=never");
             up.extend(
-                lacking
+                missing
                     .images
                     .iter()
                     .map(|member| format!(" --scale={member}=0")),
@@ -132,18 +132,18 @@ impl Run<'_> {
         self.without_rust(&up).await?;
 
         let shell = LocalShell(self.root.into());
-        for step in self.first_uses(drill, &lacking)? {
+        for step in self.first_uses(drill, &missing)? {
             let outcome = step
                 .follow(async |line| shell.types(&line.types).await)
                 .await;
-            drill.score.check("", &step.says, outcome.map(drop));
+            drill.score.check("", &step.description, outcome.map(drop));
         }
         use_services(drill).await?;
         for component in &self.case.cluster().components {
             let name = &component.meta().name.value;
             let mut workloads = self.plan.workloads.iter();
             if workloads.any(|workload| workload.component == *name && self.starts(workload)) {
-                gates::pass(drill, &shell, self.plan, (name, component.kind()), &lacking).await;
+                gates::pass(drill, &shell, self.plan, (name, component.kind()), &missing).await;
             }
         }
         if let Extra::Switchover(_) = self.case.extra {
@@ -156,10 +156,14 @@ impl Run<'_> {
     }
 
     /// What has to work as soon as `up --wait` returns.
-    fn first_uses(&self, drill: &mut Drill, lacking: &Lacking) -> Result<Vec<RunbookStep>> {
+    fn first_uses(
+        &self,
+        drill: &mut LocalTest,
+        missing: &UnavailableMembers,
+    ) -> Result<Vec<RunbookStep>> {
         let mut steps = Vec::new();
         for usage in self.case.uses {
-            if lacking.images.contains(usage.member) {
+            if missing.images.contains(usage.member) {
                 drill
                     .score
                     .leave_out(usage.claim, &format!("it needs {}", usage.member));
@@ -196,7 +200,7 @@ impl Run<'_> {
             .collect()
     }
 
-    fn drill_options(&self) -> Result<local_test::Options> {
+    fn test_options(&self) -> Result<local_test::Options> {
         let bound = format!("--bound-rejoin={}", self.options.timeout);
         let mut arguments = vec!["starts".to_owned(), "--only-up".to_owned(), bound];
         arguments.extend(

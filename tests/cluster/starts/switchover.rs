@@ -5,9 +5,9 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail};
 use camino::Utf8Path;
-use lurus_e2e::local_test::Drill;
+use lurus_e2e::local_test::LocalTest;
 use lurus_e2e::runbook::{Line, RunbookStep, procedures};
-use lurus_e2e::service::Hazard;
+use lurus_e2e::service::FailureMode;
 use lurus_e2e::shell::LocalShell;
 use lurus_e2e::wait::INTERVAL;
 use lurus_e2e::{lane, wait};
@@ -29,14 +29,14 @@ pub(super) struct Procedure {
 }
 
 /// Follows a procedure while clients write, waits until every member has rejoined, and reads everything back.
-pub(super) async fn follow(drill: &mut Drill, procedure: &Procedure) -> Result<()> {
-    drill.open_lanes(Hazard::Stopped).await?;
+pub(super) async fn follow(drill: &mut LocalTest, procedure: &Procedure) -> Result<()> {
+    drill.open_lanes(FailureMode::Stopped).await?;
     let title = &procedure.title;
     eprintln!("{title}");
     lane::start(&mut drill.lanes, "the procedure", drill.bounds.others).await?;
     let (first, shell) = (Instant::now(), LocalShell(procedure.directory.clone()));
     for (number, step) in (1..).zip(&procedure.steps) {
-        eprintln!("  {number}. {}", step.says);
+        eprintln!("  {number}. {}", step.description);
         let outcome = step
             .follow(async |line| shell.types(&line.types).await)
             .await
@@ -50,9 +50,9 @@ pub(super) async fn follow(drill: &mut Drill, procedure: &Procedure) -> Result<(
     }
     let bound = drill.bounds.rejoin;
     let last = Instant::now();
-    let whole = drill.wait_whole(bound).await;
+    let health = drill.wait_healthy(bound).await;
     let done = format!("{title}: every member has joined and is up to date");
-    drill.score.check("", &done, whole);
+    drill.score.check("", &done, health);
     let what = "every client gets answers after the procedure";
     let recovered = async || lane::recovered(&drill.lanes, last);
     let recovered = wait::until(what, drill.bounds.others, INTERVAL, recovered).await;
@@ -74,9 +74,9 @@ pub(super) async fn follow(drill: &mut Drill, procedure: &Procedure) -> Result<(
 pub(super) fn procedure(compiled: &Compiled, component: &str, root: &Utf8Path) -> Procedure {
     let plan = &compiled.plans[Local.name()];
     let mut procedures = procedures(plan, component);
-    let procedure = procedures.find(|own| own.kind == ProcedureKind::Switchover);
+    let procedure = procedures.find(|candidate| candidate.kind == ProcedureKind::Switchover);
     let procedure = procedure.expect("the component says how to switch over");
-    let [mut steps, after] = backups::around(plan, component);
+    let [mut steps, after] = backups::surrounding_steps(plan, component);
     for step in &procedure.steps {
         let mut step = RunbookStep::new(&Local, plan, step);
         if step.lines.is_empty() {

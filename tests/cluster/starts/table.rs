@@ -228,12 +228,12 @@ mod tests {
             let checked = check(&cluster).unwrap();
             for (name, declaration) in &checked.declarations {
                 let sizes = declaration.groups.iter().map(|group| group.members.len());
-                let least = match (case.name.as_str(), name.as_str()) {
+                let min = match (case.name.as_str(), name.as_str()) {
                     ("redis-cluster", "redis") => 6,
                     _ => 1,
                 };
                 assert!(
-                    sizes.max() <= Some(least),
+                    sizes.max() <= Some(min),
                     "{name} of {} can shrink",
                     case.name
                 );

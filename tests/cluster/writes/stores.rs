@@ -135,12 +135,12 @@ impl Stores {
         logins
     }
 
-    /// The store as the end-to-end test knows it. `turn` chooses the address of PostgreSQL; the other clients know all members.
+    /// The store as the end-to-end test knows it. `round` chooses the address of PostgreSQL; the other clients know all members.
     pub(super) fn service(
         &self,
         store: Store,
         login: &Login,
-        turn: usize,
+        round: usize,
         writer: &str,
     ) -> Result<Service> {
         let (name, tls) = (store.name(), login.tls);
@@ -157,7 +157,7 @@ impl Stores {
             }
             Store::Postgres => json!({"cluster": "any", "postgres": [{
                 "component": name, "tls": tls, "server_name": self.server_name,
-                "members": [], "write": [members[turn % members.len()]],
+                "members": [], "write": [members[round % members.len()]],
                 "role": "app", "password_env": "PG_APP_PASSWORD", "database": "app",
                 "synchronous": false, "sql": [],
             }]}),

@@ -6,15 +6,17 @@ use super::Laptop;
 #[ignore = "needs age"]
 fn a_feature_that_returns_gets_its_old_key() {
     let first = Laptop::first();
-    first.add("vault").says("new: FILES_KEY");
+    first.add("vault").assert_prints("new: FILES_KEY");
     let key = first.value("FILES_KEY");
     for undo in ["git reset -q --hard HEAD^", "git revert --no-edit HEAD"] {
         first
             .ok(&format!(
                 "{undo}; xtask secrets shop --on hosts; git clean -fdxq"
             ))
-            .says("removed: FILES_KEY");
-        first.add("vault").says("restored: FILES_KEY from commit");
+            .assert_prints("removed: FILES_KEY");
+        first
+            .add("vault")
+            .assert_prints("restored: FILES_KEY from commit");
         assert_eq!(first.value("FILES_KEY"), key);
     }
     first.ok("git revert --no-edit HEAD; git clone -q --depth 1 file://$PWD ~/shallow");
@@ -23,16 +25,16 @@ fn a_feature_that_returns_gets_its_old_key() {
             "cd ~/shallow; echo vault >features; xtask secrets shop --on hosts",
             1,
         )
-        .says("`git fetch --unshallow`");
+        .assert_prints("`git fetch --unshallow`");
 }
 
 #[test]
 #[ignore = "needs age"]
 fn a_deleted_ca_is_not_replaced() {
     let (first, path) = (Laptop::first(), "shop/provided/tls.d/hosts/current/ca.key");
-    let key = first.place.read(path);
+    let key = first.fixture.read(path);
     first.ok("git rm -qr secrets/shop/provided; commit; git clean -fdxq; xtask secrets shop --on hosts; xtask check");
-    assert!(first.place.read(path) == key);
+    assert!(first.fixture.read(path) == key);
 }
 
 #[test]
@@ -46,12 +48,12 @@ fn a_value_goes_back_only_on_purpose() {
     ] {
         first
             .refuses(command, 1)
-            .says("MAIL_TOKEN lacks the change of");
+            .assert_prints("MAIL_TOKEN lacks the change of");
     }
     first
         .ok("xtask secrets seal shop; commit")
-        .says("restored: MAIL_TOKEN")
-        .says("--take MAIL_TOKEN@COMMIT");
+        .assert_prints("restored: MAIL_TOKEN")
+        .assert_prints("--take MAIL_TOKEN@COMMIT");
     assert_eq!(first.token(), "token-2");
     first.deploy();
     for (take, code) in [
@@ -63,7 +65,7 @@ fn a_value_goes_back_only_on_purpose() {
     }
     first
         .ok("xtask secrets seal shop --take MAIL_TOKEN@HEAD^; commit; xtask check; xtask rollout shop --plan")
-        .says("new value of MAIL_TOKEN");
+        .assert_prints("new value of MAIL_TOKEN");
     assert_eq!(first.token(), super::TOKEN);
 }
 
@@ -89,7 +91,7 @@ fn a_removal_and_its_rotation_survive_a_colleagues_new_reader() {
     let survives = || {
         second
             .ok("git clean -fdXq; xtask check; xtask secrets seal shop")
-            .says("for first, newcomer, second\n");
+            .assert_prints("for first, newcomer, second\n");
         assert!(second.files("generated/shop/hosts") == rotated);
     };
     let take_main = "git checkout -q --no-overlay origin/HEAD -- secrets";
@@ -98,7 +100,7 @@ fn a_removal_and_its_rotation_survive_a_colleagues_new_reader() {
         start(git);
         second
             .refuses("xtask check", 1)
-            .says("the list of readers has a merge conflict");
+            .assert_prints("the list of readers has a merge conflict");
         second.ok("xtask secrets seal shop --yes; commit");
         survives();
     }
@@ -107,8 +109,8 @@ fn a_removal_and_its_rotation_survive_a_colleagues_new_reader() {
     second.ok(&format!("{take_main}; commit; git clean -fdxq"));
     second
         .refuses("xtask check", 1)
-        .says("FORUM_SESSION lacks")
-        .says("provided/tls.d/hosts lacks");
+        .assert_prints("FORUM_SESSION lacks")
+        .assert_prints("provided/tls.d/hosts lacks");
     second.ok("xtask secrets seal shop --yes");
     survives();
 
@@ -117,11 +119,11 @@ fn a_removal_and_its_rotation_survive_a_colleagues_new_reader() {
     second.ok(&format!("{take_main}; git rebase --continue"));
     second
         .run("xtask secrets seal shop --ours", 1)
-        .says("leaver was removed");
+        .assert_prints("leaver was removed");
     second.ok("xtask secrets remove-reader shop leaver");
     second
         .refuses("xtask secrets shop", 1)
-        .says("version of FORUM_SESSION, provided/tls.d/hosts");
+        .assert_prints("version of FORUM_SESSION, provided/tls.d/hosts");
     second.ok("xtask secrets seal shop --ours");
     survives();
 }

@@ -129,14 +129,14 @@ fn play(random: &mut Random) {
 
 /// Does what the commands advise after git has brought in `other`.
 fn settle(clone: &Laptop, model: &mut Model, other: &Model, step: usize, random: &mut Random) {
-    let checked = clone.ok("xtask check || echo refused").said;
+    let checked = clone.ok("xtask check || echo refused").output;
     let mut said = match checked.contains("refused\n") {
         true => {
             clone
                 .ok("xtask secrets seal shop --yes || echo refused")
-                .said
+                .output
         }
-        false => clone.ok("xtask secrets shop --on hosts").said,
+        false => clone.ok("xtask secrets shop --on hosts").output,
     };
     let mut takes = String::new();
     for name in NAMES {
@@ -151,7 +151,7 @@ fn settle(clone: &Laptop, model: &mut Model, other: &Model, step: usize, random:
     if !takes.is_empty() {
         said = clone
             .ok(&format!("xtask secrets seal shop --yes{takes}"))
-            .said;
+            .output;
     }
     println!("{checked}{said}");
     assert!(!said.contains("refused\n"));
@@ -212,7 +212,7 @@ fn verify(clone: &Laptop, model: &Model) {
             "find secrets -name '*.age' -exec age -d -i ~/guests/{guest} -o ~/plain {{}} ';' -print"
         );
         assert_eq!(
-            clone.ok(&opened).says("no identity matched").out,
+            clone.ok(&opened).assert_prints("no identity matched").out,
             "",
             "{guest} can read"
         );

@@ -6,7 +6,7 @@ use super::Laptop;
 #[ignore = "needs age"]
 fn a_clone_without_a_key_compiles_and_is_told_whom_to_ask() {
     let first = Laptop::first();
-    let other = first.stranger();
+    let other = first.non_reader();
     for command in [
         "secrets shop",
         "secrets fetch shop",
@@ -15,10 +15,10 @@ fn a_clone_without_a_key_compiles_and_is_told_whom_to_ask() {
     ] {
         other
             .refuses(&format!("xtask {command}"), 1)
-            .says("ask a reader (first) to run `cargo xtask secrets add-reader shop");
+            .assert_prints("ask a reader (first) to run `cargo xtask secrets add-reader shop");
     }
     other.ok("age-keygen -o ~/key; rm -r ~/.ssh");
-    for (source, says) in [
+    for (source, expected) in [
         ("", "no key was found"),
         (
             "LURUS_KEY=$(tail -n 1 ~/key | cut -c 1-40)",
@@ -37,11 +37,11 @@ fn a_clone_without_a_key_compiles_and_is_told_whom_to_ask() {
     ] {
         other
             .refuses(&format!("{source} xtask secrets shop"), 1)
-            .says(says);
+            .assert_prints(expected);
     }
     other.ok("printf '#!/bin/sh\\ntouch ~/called' >~/age; chmod +x ~/age; xtask gen; xtask check; xtask diff");
     other
-        .place
+        .fixture
         .write("shop/local/secrets/.env", "MAIL_TOKEN=any\n");
     other.ok("xtask secrets shop --on local; test ! -e ~/called");
     assert_eq!(other.ok("git status --porcelain").out, "");
@@ -54,7 +54,9 @@ fn a_key_with_a_passphrase_needs_a_terminal() {
     first.ok("git clean -fdxq; ssh-keygen -q -p -N passphrase -f ~/.ssh/id_ed25519");
     let program = env!("CARGO_BIN_EXE_commands");
     let detached = format!("setsid -w '{program}' --generated generated secrets shop");
-    first.refuses(&detached, 1).says("needs its passphrase");
+    first
+        .refuses(&detached, 1)
+        .assert_prints("needs its passphrase");
 }
 
 #[test]
@@ -67,28 +69,28 @@ fn only_a_reader_at_a_workstation_generates_what_is_missing() {
     first.ok("git clean -fdxq");
     first
         .run("xtask check", 1)
-        .says("lacks DATA_KEY, provided/");
+        .assert_prints("lacks DATA_KEY, provided/");
     for command in ["xtask rollout shop --yes", "CI=true xtask secrets shop"] {
         first
             .run(command, 1)
-            .says("lacks DATA_KEY, the certificate of cache-1")
-            .says("a reader (first)");
+            .assert_prints("lacks DATA_KEY, the certificate of cache-1")
+            .assert_prints("a reader (first)");
     }
     first
         .refuses("CI=true xtask secrets rotate shop --on hosts --yes", 1)
-        .says("on a workstation");
+        .assert_prints("on a workstation");
     first
         .ok("xtask secrets shop --on hosts --allow-danger; xtask check")
-        .says(" 1 created")
-        .says("new: DATA_KEY")
-        .says("commit and push");
+        .assert_prints(" 1 created")
+        .assert_prints("new: DATA_KEY")
+        .assert_prints("commit and push");
     first
         .refuses("xtask rollout shop --yes", 1)
-        .says("not committed");
+        .assert_prints("not committed");
     first.ok("echo '*.age' >>.gitignore");
     first
         .refuses("xtask rollout shop --yes", 1)
-        .says("git ignores secrets/shop/DATA_KEY.age");
+        .assert_prints("git ignores secrets/shop/DATA_KEY.age");
 }
 
 #[test]
@@ -96,7 +98,7 @@ fn only_a_reader_at_a_workstation_generates_what_is_missing() {
 fn readers_change_only_on_purpose() {
     let first = Laptop::first();
     first.ok("ssh-keygen -q -t ecdsa -N '' -f ~/ecdsa");
-    for (arguments, code, says) in [
+    for (arguments, code, expected) in [
         ("add-reader shop other ~/ecdsa.pub", 2, "unsupported key"),
         ("add-reader shop other ~/ecdsa", 2, "this is a private key"),
         (
@@ -115,19 +117,21 @@ fn readers_change_only_on_purpose() {
     ] {
         first
             .refuses(&format!("xtask secrets {arguments}"), code)
-            .says(says);
+            .assert_prints(expected);
     }
     first.ok("cat ~/ecdsa.pub >>secrets/shop/readers");
     first
         .refuses("xtask secrets seal shop --yes", 1)
-        .says("secrets/shop/readers:3: unsupported key");
+        .assert_prints("secrets/shop/readers:3: unsupported key");
 
-    let other = first.stranger();
+    let other = first.non_reader();
     let line = format!("{} other", other.public_key());
     first.ok(&format!(
         "git checkout -q secrets; echo {line} >>secrets/shop/readers"
     ));
-    first.refuses("xtask check", 1).says("nobody has confirmed");
+    first
+        .refuses("xtask check", 1)
+        .assert_prints("nobody has confirmed");
     // The list inside the encrypted key decides.
     first.ok(&format!("echo {line} >>secrets/shop/cluster-key.pub"));
     for command in [
@@ -137,19 +141,21 @@ fn readers_change_only_on_purpose() {
     ] {
         first
             .refuses(&format!("xtask {command}"), 1)
-            .says(&format!("nobody has confirmed:\n  + {line}"));
+            .assert_prints(&format!("nobody has confirmed:\n  + {line}"));
     }
-    first.refuses("xtask secrets seal shop", 2).says("`--yes`");
+    first
+        .refuses("xtask secrets seal shop", 2)
+        .assert_prints("`--yes`");
     first.ok("xtask secrets seal shop --yes; commit");
     other.ok("git pull -q; xtask secrets shop --on hosts");
     first
         .refuses("xtask secrets remove-reader shop first", 1)
-        .says("readers (other)");
+        .assert_prints("readers (other)");
 
     first.ok("sed -i \"1s/.*/$(age-keygen | age-keygen -y)/\" secrets/shop/cluster-key.pub");
     first
         .refuses("xtask secrets shop", 1)
-        .says("does not belong");
+        .assert_prints("does not belong");
 }
 
 #[test]
@@ -163,18 +169,18 @@ fn all_damaged_files_are_named_at_once() {
     for command in ["secrets shop", "secrets seal shop"] {
         first
             .refuses(&format!("xtask {command}"), 1)
-            .says("DATA_KEY.age is a copy of MAIL_TOKEN of shop")
-            .says("CACHE_PASSWORD.age is truncated")
-            .says("`git checkout COMMIT -- secrets/shop/DATA_KEY.age`");
+            .assert_prints("DATA_KEY.age is a copy of MAIL_TOKEN of shop")
+            .assert_prints("CACHE_PASSWORD.age is truncated")
+            .assert_prints("`git checkout COMMIT -- secrets/shop/DATA_KEY.age`");
     }
     first
         .refuses("xtask check", 1)
-        .says("are the same file")
-        .says("is truncated");
+        .assert_prints("are the same file")
+        .assert_prints("is truncated");
     first.ok("truncate -s 100 secrets/shop/cluster-key.age");
     first
         .refuses("xtask secrets shop", 1)
-        .says("cluster-key.age is truncated");
+        .assert_prints("cluster-key.age is truncated");
 }
 
 #[test]
@@ -183,10 +189,10 @@ fn a_branch_has_sealed_a_value_for_a_former_key() {
     let first = Laptop::first();
     first.colleague();
     first.ok("git rm -q secrets/shop/MAIL_TOKEN.age; commit");
-    let other = first.stranger();
+    let other = first.non_reader();
     other
         .run("xtask check", 1)
-        .says("`cargo xtask secrets set shop MAIL_TOKEN`");
+        .assert_prints("`cargo xtask secrets set shop MAIL_TOKEN`");
     other.ok("echo from-a-branch | xtask secrets set shop MAIL_TOKEN; commit");
     first.ok("xtask secrets remove-reader shop second; commit");
     first.ok(&format!(
@@ -195,22 +201,22 @@ fn a_branch_has_sealed_a_value_for_a_former_key() {
     ));
     first
         .refuses("xtask check", 1)
-        .says("MAIL_TOKEN sealed for a former key");
+        .assert_prints("MAIL_TOKEN sealed for a former key");
     first
         .refuses("xtask rollout shop", 1)
-        .says("MAIL_TOKEN.age is sealed for a former key")
-        .says("`cargo xtask secrets seal shop`");
+        .assert_prints("MAIL_TOKEN.age is sealed for a former key")
+        .assert_prints("`cargo xtask secrets seal shop`");
     first
         .ok("xtask secrets seal shop")
-        .says("rotate MAIL_TOKEN");
+        .assert_prints("rotate MAIL_TOKEN");
     assert_eq!(first.token(), "from-a-branch");
 }
 
 #[test]
 fn a_value_is_one_line_from_standard_input() {
     let clone = Laptop::empty();
-    clone.place.write(super::STORE, "");
-    for (input, name, code, says) in [
+    clone.fixture.write(super::STORE, "");
+    for (input, name, code, expected) in [
         ("true", "MAIL_TOKEN", 1, "is empty"),
         ("printf 'a\\nb'", "MAIL_TOKEN", 1, "several lines"),
         ("printf '\\377'", "MAIL_TOKEN", 1, "not UTF-8"),
@@ -220,7 +226,10 @@ fn a_value_is_one_line_from_standard_input() {
         ("echo hunter2", "MAIL_TOKN", 2, "did you mean `MAIL_TOKEN`"),
     ] {
         let script = format!("{input} | xtask secrets set shop {name}");
-        clone.refuses(&script, code).says(says).hides("hunter2");
+        clone
+            .refuses(&script, code)
+            .assert_prints(expected)
+            .hides("hunter2");
     }
     clone.ok("printf '\\357\\273\\277hunter2\\r\\n' | xtask secrets set shop MAIL_TOKEN");
     assert_eq!(clone.token(), "hunter2");
@@ -236,14 +245,18 @@ fn a_comment_after_a_value_gets_a_warning() {
     ] {
         clone.ok("rm -rf generated secrets");
         clone
-            .place
+            .fixture
             .write(super::STORE, &format!("MAIL_TOKEN={value}\n"));
-        let said = clone
+        let output = clone
             .ok("xtask secrets shop --on hosts")
             .hides("hunter")
-            .said;
-        assert_eq!(said.contains("line 1: the `#`"), has_comment, "{said}");
-        assert_eq!(said.contains("line 1: the quotes"), has_quotes, "{said}");
+            .output;
+        assert_eq!(output.contains("line 1: the `#`"), has_comment, "{output}");
+        assert_eq!(
+            output.contains("line 1: the quotes"),
+            has_quotes,
+            "{output}"
+        );
         assert_eq!(clone.token(), value);
     }
 }
@@ -256,12 +269,12 @@ fn a_note_after_a_name_hides_no_key_from_remove_reader() {
     first.ok("age-keygen -o ~/spare; echo \"$(age-keygen -y ~/spare) second (spare)\" >>secrets/shop/readers");
     first
         .refuses("xtask secrets seal shop --yes", 1)
-        .says("readers:4: a name has only");
+        .assert_prints("readers:4: a name has only");
     let open = "age -d -i ~/spare -o ~/out secrets/shop/cluster-key.age";
     first.ok("sed -i 's/(spare)/# spare/' secrets/shop/readers; xtask secrets seal shop --yes");
     first.ok(open);
     first
         .ok("xtask secrets remove-reader shop second")
-        .says("remaining readers: first\n");
-    first.run(open, 1).says("no identity matched");
+        .assert_prints("remaining readers: first\n");
+    first.run(open, 1).assert_prints("no identity matched");
 }

@@ -33,9 +33,9 @@ fn postgres_18_writes_to_a_new_volume_and_gets_no_anonymous_one() {
     let secrets = secrets.skip(1).filter_map(|text| text.split_once(":?"));
     let secrets: Vec<_> = secrets.map(|(name, _)| (name, "unused")).collect();
     let project = format!("new-volume-{}", std::process::id());
-    let compose = |words: &[&str]| {
+    let compose = |args: &[&str]| {
         let mut docker = Command::new("docker");
-        docker.args(["compose", "-p", &project]).args(words);
+        docker.args(["compose", "-p", &project]).args(args);
         docker.current_dir(&folder).envs(secrets.iter().copied());
         docker.output().expect("Docker")
     };

@@ -58,15 +58,15 @@ fn every_route_of_the_edge_ends_at_a_service() {
 
 /// The group and the port for each name and path.
 fn routes(objects: &Objects) -> BTreeMap<(&str, &str), (&str, &str)> {
-    let book = objects.file("book/k3s/planned.md");
+    let runbook = objects.file("book/k3s/planned.md");
     let mut routes = BTreeMap::new();
     let ingresses = objects.of("Ingress").into_iter();
-    for ingress in ingresses.filter(|own| !name(own).ends_with(".plain")) {
+    for ingress in ingresses.filter(|candidate| !name(candidate).ends_with(".plain")) {
         let spec = &ingress["spec"];
         assert_eq!(spec["ingressClassName"], "traefik");
         let secret = text(&spec["tls"][0]["secretName"]);
         assert!(
-            book.contains(&format!("create secret tls {secret} ")),
+            runbook.contains(&format!("create secret tls {secret} ")),
             "nobody says how {secret} is made"
         );
         for rule in list(&spec["rules"]) {

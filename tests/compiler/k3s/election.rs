@@ -6,7 +6,7 @@ use lurus_spec::prelude::*;
 use serde_json::Value as Json;
 
 use super::objects::{Objects, container, labels, list, name, text, texts};
-use super::{NODES, errors, whole};
+use super::{NODES, empty_cluster, errors};
 use crate::compiled::compiled;
 
 const GROUP: &str = "pg";
@@ -62,8 +62,8 @@ impl Objects {
 
     /// Whether the account of the group may do this.
     fn may(&self, space: &str, verb: &str, kind: &str, named: Option<&str>) -> bool {
-        let own = self.namespace();
-        let space = space.replace(SPACE, &own);
+        let namespace = self.namespace();
+        let space = space.replace(SPACE, &namespace);
         let named = named.map(|named| named.replace(SCOPE, &scope(self)));
         let named = named.as_deref();
         let bound = self.of("RoleBinding").into_iter().filter(|binding| {
@@ -71,7 +71,7 @@ impl Objects {
                 && list(&binding["subjects"]).iter().any(|subject| {
                     subject["kind"] == "ServiceAccount"
                         && subject["name"] == GROUP
-                        && subject["namespace"] == own.as_str()
+                        && subject["namespace"] == namespace.as_str()
                 })
         });
         let roles = bound.map(|binding| {
@@ -217,7 +217,7 @@ fn patroni_is_asked_over_http() {
 #[test]
 fn a_claim_holds_without_the_balancer_too() {
     let cluster = |members: &[HostRef]| {
-        let mut cluster = whole().survives(Loss::of(1).hosts());
+        let mut cluster = empty_cluster().survives(Loss::of(1).hosts());
         let etcd = cluster.add(Etcd::new("etcd").on(NODES));
         let pg = Patroni::new("pg").on(members.iter().copied());
         let pg = cluster.add(pg.etcd(&etcd).database("app"));
@@ -232,7 +232,7 @@ fn a_claim_holds_without_the_balancer_too() {
 
 #[test]
 fn what_is_kept_is_there_and_is_used() {
-    let mut cluster = whole();
+    let mut cluster = empty_cluster();
     let etcd = cluster.add(Etcd::new("etcd").on(NODES));
     let pg = cluster.add(Patroni::new("pg").on(NODES).etcd(&etcd).database("app"));
     let haproxy = cluster.add(HaProxy::new("haproxy").on(NODES).postgres(&pg));
@@ -249,7 +249,7 @@ fn what_is_kept_is_there_and_is_used() {
 
 #[test]
 fn a_primary_that_the_description_names_has_a_service_of_its_own() {
-    let mut cluster = whole();
+    let mut cluster = empty_cluster();
     let pg = Streaming::new("pg").on(NODES).primary(NODES[1]);
     let pg = cluster.add(pg.database("app"));
     cluster.add(HaProxy::new("haproxy").on(NODES).postgres(&pg));
@@ -265,7 +265,7 @@ fn a_primary_that_the_description_names_has_a_service_of_its_own() {
 
 #[test]
 fn each_group_of_citus_has_a_lock_of_its_own() {
-    let mut cluster = whole();
+    let mut cluster = empty_cluster();
     let etcd = cluster.add(Etcd::new("etcd").on(NODES));
     let citus = Citus::new("pg").on(NODES).etcd(&etcd).workers(1);
     let citus = cluster.add(citus.database("app"));

@@ -10,7 +10,7 @@ use lurus_spec::targets::k3s::K3s;
 use serde_json::Value as Json;
 
 use super::objects::{Objects, text, texts};
-use super::{NODES, errors, whole};
+use super::{NODES, empty_cluster, errors};
 use crate::compiled::compiled;
 
 #[test]
@@ -101,7 +101,7 @@ fn servers_of_kubernetes_have_the_same_settings() {
 /// The remaining components have to work without the omitted ones.
 #[test]
 fn what_others_need_cannot_be_left_out() {
-    let mut cluster = whole();
+    let mut cluster = empty_cluster();
     let redis = cluster.add(Redis::new("cache").on([NODES[0]]));
     cluster.add(
         Service::new("app", ImageRef::new("gateway"))

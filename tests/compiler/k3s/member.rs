@@ -30,21 +30,21 @@ fn stopped(phase: &str) -> (bool, String) {
     let mut stop = shell(&folder, "member.sh");
     let output = stop.args(["stop", "pg-3"]).env("PHASE", phase).output();
     let output = output.expect("a shell");
-    let said = String::from_utf8_lossy_owned(output.stderr);
-    (output.status.success(), said)
+    let stderr = String::from_utf8_lossy_owned(output.stderr);
+    (output.status.success(), stderr)
 }
 
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn a_stop_does_not_wait_for_ever_for_a_lost_host() {
     assert_eq!(stopped("Failed"), (true, String::new()));
-    let (stopped, said) = stopped("Running");
+    let (stopped, output) = stopped("Running");
     assert!(!stopped);
     for expected in [
         "node-3 does not say that pg-3 has ended",
         "out-of-service:NoExecute",
     ] {
-        assert!(said.contains(expected), "{said}");
+        assert!(output.contains(expected), "{output}");
     }
 }
 
@@ -70,10 +70,10 @@ fn ran(state: &str, active: &str) -> (bool, String) {
     let mut run = shell(&folder, "member.sh");
     let run = run.args(["run", "cronjob/report"]);
     let output = run.env("STATE", state).env("ACTIVE", active).output();
-    let told = std::fs::read_to_string(folder.path().join("told"));
+    let commands = std::fs::read_to_string(folder.path().join("told"));
     (
         output.expect("a shell").status.success(),
-        told.expect("what it was told"),
+        commands.expect("what it was told"),
     )
 }
 
@@ -81,12 +81,12 @@ fn ran(state: &str, active: &str) -> (bool, String) {
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn no_scheduled_run_begins_beside_one_by_hand() {
-    let (is_good, told) = ran("Complete", "");
-    assert!(is_good, "{told}");
+    let (is_good, commands) = ran("Complete", "");
+    assert!(is_good, "{commands}");
     let list = r#"patch cronjob/report --subresource=status --type=merge -p {"status":{"active":[{"apiVersion":"batch/v1","kind":"Job","namespace":"lurus-whole","name":"report-"#;
-    assert!(told.contains(list), "{told}");
-    assert!(told.contains(r#","uid":"42"}]}}"#), "{told}");
+    assert!(commands.contains(list), "{commands}");
+    assert!(commands.contains(r#","uid":"42"}]}}"#), "{commands}");
     assert!(!ran("Failed", "").0);
-    let (is_good, told) = ran("Complete", "report-29000000");
-    assert!(!is_good && !told.contains("create"), "{told}");
+    let (is_good, commands) = ran("Complete", "report-29000000");
+    assert!(!is_good && !commands.contains("create"), "{commands}");
 }

@@ -6,7 +6,7 @@ use lurus_spec::prelude::*;
 use serde_json::Value as Json;
 
 use super::objects::{Objects, group, list, name, port_names, text};
-use super::{NODES, whole};
+use super::{NODES, empty_cluster};
 
 /// Members on a host's own network are reached at the address of the host, and only the host can restrict access.
 #[test]
@@ -72,7 +72,7 @@ fn scraped_hosts(objects: &Objects) -> BTreeMap<String, String> {
 /// Exporters run, the labels of Prometheus match the rules, and it may connect to them.
 #[test]
 fn a_prometheus_beside_the_cluster_finds_all_metrics() {
-    let mut cluster = whole().monitors("k3s", "monitoring");
+    let mut cluster = empty_cluster().monitors("k3s", "monitoring");
     cluster.add(RedisCluster::new("redis").on(NODES).shards(3).replicas(1));
     let stateless = Service::new("gateway", ImageRef::new("gateway"))
         .on(NODES)

@@ -269,8 +269,11 @@ fn a_scheduled_run_waits_until_its_servers_accept_it() {
     std::fs::write(folder.path().join("wait"), script).expect("the script");
     let output = shell(&folder, "wait").args(["a:1", "b:2", "c:3"]).output();
     assert!(output.expect("a shell").status.success());
-    let asked = std::fs::read_to_string(folder.path().join("asked"));
-    assert_eq!(asked.expect("what it asked"), "a:1\nb:2\nb:2\nb:2\nc:3\n");
+    let requests = std::fs::read_to_string(folder.path().join("asked"));
+    assert_eq!(
+        requests.expect("what it asked"),
+        "a:1\nb:2\nb:2\nb:2\nc:3\n"
+    );
 }
 
 /// K3S reads time zones from the system of its servers, and refuses a schedule whose zone is not there.

@@ -4,12 +4,12 @@ use lurus_spec::component::EndpointRef;
 use lurus_spec::plan::Destination;
 use lurus_spec::prelude::*;
 
-use super::{NODES, errors, whole};
+use super::{NODES, empty_cluster, errors};
 use crate::compiled::{compiled, read};
 
 /// Two services that answer HTTP.
 fn served() -> (Cluster, EndpointRef, EndpointRef) {
-    let mut cluster = whole();
+    let mut cluster = empty_cluster();
     let service = |name: &'static str, port: u16| {
         Service::new(name, ImageRef::new("gateway"))
             .on(NODES)
@@ -71,7 +71,7 @@ fn routes(cluster: &Cluster) -> Vec<String> {
     routes
         .map(|route| match &route.to {
             Destination::Group { group, .. } => format!("{} {group}", route.path),
-            Destination::Outside(_) | Destination::Nobody(_) => panic!("{route:?}"),
+            Destination::External(_) | Destination::Unrouted(_) => panic!("{route:?}"),
         })
         .collect()
 }

@@ -177,7 +177,7 @@ fn on_every_target_the_series_of_each_alert_has_a_producer() {
         .lines()
         .filter_map(|line| Some(line.split_once('\t')?.0));
     let native = ["go_", "node_", "process_", "promhttp_", "testmetric"];
-    let passed_on = names.filter(|name| !native.iter().any(|own| name.starts_with(own)));
+    let passed_on = names.filter(|name| !native.iter().any(|prefix| name.starts_with(prefix)));
     let mut producers: BTreeMap<_, _> = passed_on.map(|name| (name, name)).collect();
     producers.insert(
         "node_textfile_mtime_seconds",

@@ -35,20 +35,20 @@ fn kubernetes_tools_accept_the_manifests() {
         }
         let mut schemas = Command::new("kubernetes-validate");
         schemas.args(["--strict", "--quiet", "--kubernetes-version", "1.36"]);
-        let said = judge(schemas.args(&manifests));
+        let said = validate(schemas.args(&manifests));
         assert_eq!(said, "", "it only warns of a kind that it does not know");
         let mut kustomize = Command::new("kubectl");
-        let printed = judge(kustomize.arg("kustomize").arg(&root));
+        let printed = validate(kustomize.arg("kustomize").arg(&root));
         let kinds = printed.lines().filter(|line| line.starts_with("kind: "));
         assert_eq!(kinds.count(), objects.all.len(), "all objects are printed");
     }
 }
 
 /// The output of a program that has to accept the files.
-fn judge(command: &mut Command) -> String {
+fn validate(command: &mut Command) -> String {
     let output = command.output().expect("the program is installed");
-    let said = String::from_utf8_lossy_owned(output.stdout);
-    let wrong = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success(), "{command:?}: {said}{wrong}");
-    said
+    let stdout = String::from_utf8_lossy_owned(output.stdout);
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "{command:?}: {stdout}{stderr}");
+    stdout
 }

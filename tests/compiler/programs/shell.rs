@@ -48,9 +48,9 @@ pub(super) fn in_script(script: &str) -> BTreeSet<String> {
 }
 
 /// What a command calls, which is given word by word.
-pub(super) fn in_words(words: impl IntoIterator<Item = String>) -> BTreeSet<String> {
-    let words: Vec<Token> = words.into_iter().map(Token::Word).collect();
-    in_tokens(&words)
+pub(super) fn programs_in_argv(args: impl IntoIterator<Item = String>) -> BTreeSet<String> {
+    let args: Vec<Token> = args.into_iter().map(Token::Word).collect();
+    in_tokens(&args)
 }
 
 fn in_tokens(tokens: &[Token]) -> BTreeSet<String> {

@@ -156,7 +156,7 @@ impl Mix {
             let get = |login: &str, path: &str| {
                 let url = format!("https://{name}{path}");
                 let forged = "X-Forwarded-For: 192.0.2.1";
-                network.ask(
+                network.fetch(
                     CLIENT,
                     EDGE,
                     &["--include", "-u", login, "-H", forged, &url],
@@ -165,7 +165,7 @@ impl Mix {
             for path in ["/", "/account", "/app.js"] {
                 let page = get("team:right", path);
                 assert!(
-                    page.ends_with(&SEEN.replace(NAME, &name)),
+                    page.ends_with(&ECHOED.replace(NAME, &name)),
                     "{page}\n{about}"
                 );
                 let frames: Vec<&str> = page
@@ -181,7 +181,7 @@ impl Mix {
             );
             assert_eq!(get("team:wrong", "/"), "401", "{about}");
             let challenge = format!("http://{name}/.well-known/acme-challenge/abc");
-            let answer = network.ask("203.0.113.77", EDGE, &["-A", "robot", &challenge]);
+            let answer = network.fetch("203.0.113.77", EDGE, &["-A", "robot", &challenge]);
             assert_eq!(answer, "challenge", "{about}");
         }
     }
@@ -236,8 +236,8 @@ fn a_rate_limit_on_a_route_leaves_the_others_alone() {
     cluster.add(nginx([root, login]).directive(zone));
     let mut network = Network::new();
     network.nginx(&pinned("nginx"), &compiled(&cluster));
-    network.wait_for(SEEN, CLIENT, EDGE, &[HTTPS]);
-    let answers =
-        ["login", "login", ""].map(|path| network.ask(CLIENT, EDGE, &[&format!("{HTTPS}{path}")]));
-    assert_eq!(answers, ["[]", "429", SEEN]);
+    network.wait_for(ECHOED, CLIENT, EDGE, &[HTTPS]);
+    let answers = ["login", "login", ""]
+        .map(|path| network.fetch(CLIENT, EDGE, &[&format!("{HTTPS}{path}")]));
+    assert_eq!(answers, ["[]", "429", ECHOED]);
 }

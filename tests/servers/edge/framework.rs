@@ -28,7 +28,7 @@ fn running() -> Network {
 
 fn get(network: &Network, path: &str) -> String {
     let url = format!("https://{NAME}{path}");
-    network.ask(CLIENT, EDGE, &["--path-as-is", &url])
+    network.fetch(CLIENT, EDGE, &["--path-as-is", &url])
 }
 
 fn assert_private_paths(network: &Network) {
@@ -74,14 +74,14 @@ fn hosts_and_nginx_probe_as_users_ask() {
 
         let edge = compiled.plans["hosts"].workload(&name!("edge")).unwrap();
         let check = &edge.draining.as_ref().unwrap().checks[&name!("web-1")];
-        let words = check
+        let args = check
             .iter()
             .map(Text::tokens)
             .map(|word| match word.is_ascii() {
                 true => word,
                 false => "10.0.1.11:9000".to_owned(),
             });
-        let checked = network.exec().args(words).output().unwrap();
+        let checked = network.exec().args(args).output().unwrap();
         assert_eq!(checked.status.success(), is_ready, "{path}: {checked:?}");
     }
 }

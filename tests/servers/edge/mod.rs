@@ -30,7 +30,7 @@ const NAME: &str = "shop.localhost";
 const HTTP: &str = "http://shop.localhost/";
 const HTTPS: &str = "https://shop.localhost/";
 /// What the backend says about a request of `CLIENT` over HTTPS.
-const SEEN: &str = "shop.localhost 203.0.113.9 https";
+const ECHOED: &str = "shop.localhost 203.0.113.9 https";
 /// The pin of release 0.1.
 const OLD_NGINX: &str = "nginx:1.26.2-alpine";
 
@@ -100,7 +100,7 @@ fn assert_sticky(ask: impl Fn(&str) -> String) {
 
 fn assert_direct(network: &mut Network) {
     network.wait_for(
-        SEEN,
+        ECHOED,
         CLIENT,
         EDGE,
         &["-H", "X-Forwarded-For: 192.0.2.1", HTTPS],
@@ -112,7 +112,7 @@ fn assert_direct(network: &mut Network) {
         EDGE,
         &["https://www.shop.localhost/a?b=c"],
     );
-    assert_sticky(|client| network.ask(client, EDGE, &["https://shop.localhost/instance"]));
+    assert_sticky(|client| network.fetch(client, EDGE, &["https://shop.localhost/instance"]));
     let etcd = "etcd --data-dir /tmp/etcd --listen-client-urls http://10.0.1.12:50051 --advertise-client-urls http://10.0.1.12:50051";
     network.start(&pinned("etcd"), "", etcd);
     // An empty message. The answer is SERVING, and the status comes as a trailer.
@@ -130,32 +130,36 @@ fn assert_direct(network: &mut Network) {
         "https://shop.localhost/grpc.health.v1.Health/Check",
     ];
     network.wait_for("\x08\x01", CLIENT, EDGE, &call);
-    assert!(network.ask(CLIENT, EDGE, &call).contains("grpc-status: 0"));
+    assert!(
+        network
+            .fetch(CLIENT, EDGE, &call)
+            .contains("grpc-status: 0")
+    );
 }
 
 fn assert_behind_a_cdn(network: &Network) {
     // The client wrote the first address itself, and a second proxy the last one.
     let chain = "X-Forwarded-For: 192.0.2.1, 203.0.113.9, 198.51.100.8";
     let reported = |url| ["-H", chain, "-H", "X-Forwarded-Proto: https", url];
-    network.wait_for(SEEN, PROXY, EDGE, &reported(HTTPS));
-    assert_eq!(network.ask(PROXY, EDGE, &reported(HTTP)), SEEN);
+    network.wait_for(ECHOED, PROXY, EDGE, &reported(HTTPS));
+    assert_eq!(network.fetch(PROXY, EDGE, &reported(HTTP)), ECHOED);
     let without_name = [
         &["-H", "Host: shop.localhost"],
         &reported("https://10.0.1.11/")[..],
     ]
     .concat();
-    assert_eq!(network.ask(PROXY, EDGE, &without_name), SEEN);
-    let plain = network.ask(PROXY, EDGE, &["-H", "X-Forwarded-Proto: http", HTTP]);
+    assert_eq!(network.fetch(PROXY, EDGE, &without_name), ECHOED);
+    let plain = network.fetch(PROXY, EDGE, &["-H", "X-Forwarded-Proto: http", HTTP]);
     assert!(plain.ends_with(HTTPS), "{plain}");
     let other = "203.0.113.66";
     assert_eq!(
-        network.ask(other, EDGE, &reported(HTTPS)),
-        SEEN.replace(CLIENT, other)
+        network.fetch(other, EDGE, &reported(HTTPS)),
+        ECHOED.replace(CLIENT, other)
     );
-    assert!(network.ask(other, EDGE, &reported(HTTP)).ends_with(HTTPS));
+    assert!(network.fetch(other, EDGE, &reported(HTTP)).ends_with(HTTPS));
     assert_sticky(|client| {
         let client = format!("X-Forwarded-For: {client}");
-        network.ask(
+        network.fetch(
             PROXY,
             EDGE,
             &["-H", &client, "https://shop.localhost/instance"],
@@ -178,10 +182,10 @@ fn assert_behind_a_load_balancer(network: &mut Network) {
             url,
         ]
     };
-    network.wait_for(SEEN, CLIENT, "203.0.113.201", &forged(HTTPS));
+    network.wait_for(ECHOED, CLIENT, "203.0.113.201", &forged(HTTPS));
     assert!(
         network
-            .ask(CLIENT, "203.0.113.201", &forged(HTTP))
+            .fetch(CLIENT, "203.0.113.201", &forged(HTTP))
             .ends_with(HTTPS)
     );
 }
@@ -210,8 +214,8 @@ fn nginx_passes_on_the_port_large_cookies_and_underscores() {
         "api_access_token: 42",
         "https://shop.localhost:8443/token",
     ];
-    assert_eq!(network.ask(CLIENT, EDGE, &token), "42");
-    let redirect = network.ask(CLIENT, EDGE, &["https://www.shop.localhost:8443/"]);
+    assert_eq!(network.fetch(CLIENT, EDGE, &token), "42");
+    let redirect = network.fetch(CLIENT, EDGE, &["https://www.shop.localhost:8443/"]);
     assert_eq!(redirect, "308 https://shop.localhost:8443/");
 }
 
@@ -235,7 +239,7 @@ fn nginx_sees_and_limits_the_clients_of_a_cdn() {
         };
         let running = [slow(), slow()];
         network.wait_for("429", PROXY, EDGE, &["-H", busy, HTTPS]);
-        assert_eq!(network.ask(PROXY, EDGE, &["-H", other, HTTPS]), SEEN);
+        assert_eq!(network.fetch(PROXY, EDGE, &["-H", other, HTTPS]), ECHOED);
         for mut request in running {
             request
                 .kill()
@@ -255,7 +259,7 @@ fn a_cdn_may_have_ipv6_networks() {
     for network in [nginx, caddy] {
         let chain = "X-Forwarded-For: 203.0.113.9, 2001:db8::7";
         network.wait_for(
-            SEEN,
+            ECHOED,
             PROXY,
             EDGE,
             &["-H", chain, "-H", "X-Forwarded-Proto: https", HTTPS],
@@ -272,10 +276,10 @@ fn a_snippet_raises_the_body_size_of_one_route() {
     cluster.add(nginx([root, upload]).max_body("1KiB"));
     let mut network = Network::new();
     network.nginx(&pinned("nginx"), &compiled(&cluster));
-    network.wait_for(SEEN, CLIENT, EDGE, &[HTTPS]);
+    network.wait_for(ECHOED, CLIENT, EDGE, &[HTTPS]);
     network.write("body", &[b'a'; 4096]);
     let post = |path| {
-        network.ask(
+        network.fetch(
             CLIENT,
             EDGE,
             &["--data", "@body", &format!("{HTTPS}{path}")],
@@ -291,7 +295,7 @@ fn nginx_reads_the_proxy_protocol() {
         nginx.behind(PROXIES).proxy_protocol()
     });
     assert_behind_a_load_balancer(&mut network);
-    assert_eq!(network.ask(CLIENT, "203.0.113.202", &[HTTPS]), SEEN);
+    assert_eq!(network.fetch(CLIENT, "203.0.113.202", &[HTTPS]), ECHOED);
 }
 
 #[test]
@@ -336,5 +340,5 @@ fn a_session_sticks_through_both_proxies() {
     }
     network.nginx(&pinned("nginx"), &compiled);
     network.wait_for("https", CLIENT, EDGE, &[HTTPS]);
-    assert_sticky(|client| network.ask(client, EDGE, &["https://shop.localhost/instance"]));
+    assert_sticky(|client| network.fetch(client, EDGE, &["https://shop.localhost/instance"]));
 }

@@ -134,11 +134,11 @@ impl Network {
             self.containers[0],
             self.containers.len()
         );
-        let compose = |words: &[&str]| {
+        let compose = |args: &[&str]| {
             let mut docker = Command::new("docker");
             docker
                 .args(["compose", "--project-name", &project])
-                .args(words);
+                .args(args);
             output(docker.arg(name).current_dir(&folder))
         };
         compose(&["up", "--detach", "--no-deps"]);
@@ -154,11 +154,9 @@ impl Network {
     }
 
     /// Starts a program of this machine in the namespace. It is killed with the test.
-    pub(super) fn spawn(&mut self, words: &[&str]) {
-        let mut command = self.inside(words[0]);
-        command
-            .args(&words[1..])
-            .env("PYTHONDONTWRITEBYTECODE", "1");
+    pub(super) fn spawn(&mut self, args: &[&str]) {
+        let mut command = self.inside(args[0]);
+        command.args(&args[1..]).env("PYTHONDONTWRITEBYTECODE", "1");
         self.programs.push(
             command
                 .current_dir("servers/edge")
@@ -207,14 +205,14 @@ impl Network {
     }
 
     /// The body of a response with status 200; otherwise the status and any redirect.
-    pub(super) fn ask(&self, from: &str, to: &str, arguments: &[&str]) -> String {
-        let said = self
+    pub(super) fn fetch(&self, from: &str, to: &str, arguments: &[&str]) -> String {
+        let output = self
             .request(from, to, arguments)
             .output()
             .expect("curl")
             .stdout;
-        let said = String::from_utf8_lossy(&said);
-        match said.trim_end().rsplit_once('|').expect("a status") {
+        let output = String::from_utf8_lossy(&output);
+        match output.trim_end().rsplit_once('|').expect("a status") {
             (body, "200") => body.to_owned(),
             (_, status) => status.to_owned(),
         }
@@ -225,7 +223,7 @@ impl Network {
     pub(super) fn wait_for(&self, wanted: &str, from: &str, to: &str, arguments: &[&str]) {
         let mut said = String::new();
         for _ in 0..200 {
-            said = self.ask(from, to, arguments);
+            said = self.fetch(from, to, arguments);
             if said.contains(wanted) {
                 return;
             }
@@ -264,8 +262,8 @@ impl Drop for Network {
             .args(&self.containers)
             .output();
         for project in &self.projects {
-            let words = ["compose", "--project-name", project, "down", "--volumes"];
-            let _ = Command::new("docker").args(words).output();
+            let args = ["compose", "--project-name", project, "down", "--volumes"];
+            let _ = Command::new("docker").args(args).output();
         }
     }
 }

@@ -41,18 +41,18 @@ fn nginx_asks_for_a_password_sets_headers_compresses_and_takes_directives() {
         edge.directive("map '' $team { default 42; }")
     };
     let network = edge(host, edit, "EDGE_TEAM_PASSWORD=right\n");
-    let ask = |words: &[&str], path: &str| {
+    let ask = |args: &[&str], path: &str| {
         let url = format!("https://{NAME}{path}");
-        network.ask(
+        network.fetch(
             CLIENT,
             EDGE,
-            &[&["--user", "team:right", &url], words].concat(),
+            &[&["--user", "team:right", &url], args].concat(),
         )
     };
     network.wait_for("401", CLIENT, EDGE, &[HTTPS]);
     assert_eq!(ask(&["--user", "team:wrong"], "/"), "401");
     // The directive has not dropped the generated headers.
-    assert_eq!(ask(&[], "/"), SEEN);
+    assert_eq!(ask(&[], "/"), ECHOED);
     assert_eq!(ask(&[], "/token"), "42");
     assert_eq!(ask(&[], "/login"), "[]");
     for path in [

@@ -73,10 +73,10 @@ fn kill_instance(network: &Network) {
 /// What `logs` prints of an access log.
 fn access_log(container: &str, file: &str, since: &str) -> String {
     let script = include_str!("../../../xtask/src/commands/logs/access.sh");
-    let words = [
+    let args = [
         "exec", container, "sh", "-c", script, "sh", file, "5", since, "",
     ];
-    output(Command::new("docker").args(words))
+    output(Command::new("docker").args(args))
 }
 
 #[test]
@@ -86,7 +86,7 @@ fn nginx_serves_through_crashes_and_failed_checks_while_nobody_reads_its_output(
     cluster.add(nginx([Route::new("/", web.http())]).access_log("64KiB"));
     let mut network = Network::new();
     let edge = network.unread_member(&compiled(&cluster), "edge-1");
-    network.wait_for(SEEN, CLIENT, EDGE, &[HTTPS]);
+    network.wait_for(ECHOED, CLIENT, EDGE, &[HTTPS]);
     shell(&edge, "timeout 1 cat /dev/zero > /tmp/output; true");
 
     assert_eq!(
@@ -123,7 +123,7 @@ fn caddy_serves_through_cancelled_uploads_and_failed_checks_while_nobody_reads_i
     cluster.add(caddy.with(Route::new("/", far.http())));
     let mut network = Network::new();
     let edge = network.unread_member(&compiled(&cluster), "caddy-1");
-    network.wait_for(SEEN, CLIENT, EDGE, &[HTTPS]);
+    network.wait_for(ECHOED, CLIENT, EDGE, &[HTTPS]);
     shell(&edge, "timeout 1 cat /dev/zero > /tmp/output; true");
 
     network.write("large", &vec![0; 2 << 20]);
@@ -134,12 +134,12 @@ fn caddy_serves_through_cancelled_uploads_and_failed_checks_while_nobody_reads_i
         "https://shop.localhost/upload",
     ];
     for _ in 0..4 {
-        network.ask(
+        network.fetch(
             CLIENT,
             EDGE,
             &[&["--limit-rate", "100k", "-m", "0.5"], &upload[..]].concat(),
         );
-        network.ask(CLIENT, EDGE, &upload);
+        network.fetch(CLIENT, EDGE, &upload);
     }
     assert_serves(&network);
     assert_eq!(
@@ -157,7 +157,7 @@ fn caddy_serves_through_cancelled_uploads_and_failed_checks_while_nobody_reads_i
         &["http://caddy:9180/metrics"],
     );
     assert_serves(&network);
-    assert_eq!(network.ask(CLIENT, EDGE, &[HTTPS]), SEEN);
+    assert_eq!(network.fetch(CLIENT, EDGE, &[HTTPS]), ECHOED);
     assert!(
         access_log(&edge, "/var/tmp/caddy-access.log", "2020-01-01T00:00:00").contains("/crash")
     );

@@ -23,7 +23,7 @@ fn assert_answers(network: &Network, expected: &[(&str, &str)]) {
     for (path, answer) in expected {
         let url = format!("https://{NAME}{path}");
         assert_eq!(
-            network.ask(CLIENT, EDGE, &["--data", "a=b", &url]),
+            network.fetch(CLIENT, EDGE, &["--data", "a=b", &url]),
             *answer,
             "{path}"
         );
@@ -78,7 +78,7 @@ fn nginx_passes_the_bare_path_on_under_the_rules_of_its_route() {
         ],
     );
     assert_eq!(
-        network.ask(CLIENT, EDGE, &["https://www.shop.localhost/echo-api"]),
+        network.fetch(CLIENT, EDGE, &["https://www.shop.localhost/echo-api"]),
         "503"
     );
 }

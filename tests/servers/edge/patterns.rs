@@ -11,7 +11,7 @@ fn the_workers_of_synapse_get_their_paths() {
     network.nginx(&pinned("nginx"), &compiled(&synapse::cluster()));
     let url = |path: &str| format!("https://{}{path}", synapse::DOMAIN);
     network.wait_for("8100", CLIENT, EDGE, &[&url("/_matrix/")]);
-    let ask = |path: &str| network.ask(CLIENT, EDGE, &["--path-as-is", &url(path)]);
+    let ask = |path: &str| network.fetch(CLIENT, EDGE, &["--path-as-is", &url(path)]);
     for seed in seeds() {
         let mut below = numbers(seed);
         for _ in 0..40 {
@@ -80,7 +80,7 @@ fn a_request_keeps_the_guards_of_its_prefix() {
     cluster.add(edge.serves(site));
     let mut network = Network::new();
     network.member(&compiled(&cluster), "edge-1", "EDGE_TEAM_PASSWORD=right\n");
-    network.wait_for(SEEN, CLIENT, EDGE, &[HTTPS]);
+    network.wait_for(ECHOED, CLIENT, EDGE, &[HTTPS]);
     for (login, path, expected) in [
         ("nobody:", "/echo/a.php?b=%20", "8001"),
         ("nobody:", "/echo/aXphp", "8000"),
@@ -105,7 +105,7 @@ fn a_request_keeps_the_guards_of_its_prefix() {
         ("nobody:", "/echo/denied/a.php", "404"),
     ] {
         let url = format!("https://{NAME}{path}");
-        let answer = network.ask(CLIENT, EDGE, &["-u", login, &url]);
+        let answer = network.fetch(CLIENT, EDGE, &["-u", login, &url]);
         let expected = match expected.len() {
             4 => format!("{expected} GET {path}"),
             _ => expected.to_owned(),

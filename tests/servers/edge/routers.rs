@@ -105,7 +105,7 @@ struct Entrance {
 
 impl Entrance {
     /// The status and the body for each request, which is a target and headers between tabs.
-    fn ask(&self, network: &Network, from: &str, requests: &[String]) -> Vec<String> {
+    fn request(&self, network: &Network, from: &str, requests: &[String]) -> Vec<String> {
         let port = self.port.to_string();
         let url = format!("https://{}:{port}/.%2f", self.name);
         network.wait_for("400", from, &self.address, &[&url]);
@@ -131,7 +131,7 @@ impl Entrance {
             target + &headers.concat()
         });
         let drawn = Vec::from_iter(drawn);
-        for (request, answer) in drawn.iter().zip(self.ask(network, CLIENT, &drawn)) {
+        for (request, answer) in drawn.iter().zip(self.request(network, CLIENT, &drawn)) {
             let about = format!("{request} gets {answer}: {about}");
             assert!(!answer.starts_with('5'), "{about}");
             let ["200", handler, target, ..] = Vec::from_iter(answer.split(' '))[..] else {
@@ -151,7 +151,10 @@ impl Entrance {
                 ordinary.extend(ends.map(|end| format!("{path}item/{end}\t{LOGIN}")));
             }
         }
-        for (request, answer) in ordinary.iter().zip(self.ask(network, CLIENT, &ordinary)) {
+        for (request, answer) in ordinary
+            .iter()
+            .zip(self.request(network, CLIENT, &ordinary))
+        {
             let (target, _) = request.split_once('\t').unwrap();
             // `ServeMux` redirects a path with two slashes.
             let is_merged = target.contains("//") && answer.starts_with("30");
@@ -287,7 +290,7 @@ fn no_request_without_credentials_reaches_a_guarded_handler() {
             entrance.assert_guarded(&network, *site, 100 * seed + at);
             if site.guards("/").is_empty() {
                 let headers = "CF-Connecting-IP: of-the-cdn\tForwarded: for=forged\tUpgrade: h2c";
-                let answer = entrance.ask(&network, PROXY, &[format!("/x\t{headers}")]);
+                let answer = entrance.request(&network, PROXY, &[format!("/x\t{headers}")]);
                 let arrived = ["of-the-cdn", "forged", "h2c"].map(|it| answer[0].contains(it));
                 assert_eq!(arrived, [is_behind, false, false], "{answer:?}");
             }

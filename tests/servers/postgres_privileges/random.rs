@@ -54,7 +54,7 @@ struct Description {
 
 /// What exists apart from the description.
 #[derive(Debug, Default)]
-struct World {
+struct ExistingObjects {
     /// A database that leaves the description keeps its owner.
     owners: BTreeMap<&'static str, &'static str>,
     /// Each schema has each of these.
@@ -176,7 +176,7 @@ impl Description {
     }
 
     /// The lines that the probes should print.
-    fn allowed(&self, world: &World) -> BTreeSet<String> {
+    fn allowed(&self, world: &ExistingObjects) -> BTreeSet<String> {
         let mut lines = BTreeSet::new();
         for name in ROLES {
             for group in self.groups(name) {
@@ -218,7 +218,7 @@ fn variable(name: &str, default: u64) -> u64 {
 fn each_user_can_do_exactly_what_the_last_description_allows() {
     let seed = variable("SEED", 1);
     let (mut rng, server) = (Rng::with_seed(seed), Server::start());
-    let (mut world, mut before) = (World::default(), None);
+    let (mut world, mut before) = (ExistingObjects::default(), None);
     for step in 0..variable("STEPS", 12) {
         let description = Description::draw(&mut rng, step == 0);
         description.apply(&server, step % 2 == 1);

@@ -12,11 +12,11 @@ use serde_json::json;
 use super::{Repository, Store};
 
 /// Another target of the same cluster, or the same one on new machines: a new volume, and the same bucket.
-fn beside(first: &Repository, store: &Store, target: &str) -> Repository {
+fn second_repository(first: &Repository, store: &Store, target: &str) -> Repository {
     let other = Repository::new();
     let certificate = |repository: &Repository| repository.0.path().join("own.crt");
     fs::copy(certificate(first), certificate(&other)).unwrap();
-    other.describe(1_000_000_000, store.place.clone());
+    other.describe(1_000_000_000, store.location.clone());
     other.set("target", json!(target));
     other
 }
@@ -26,9 +26,9 @@ fn beside(first: &Repository, store: &Store, target: &str) -> Repository {
 fn only_one_target_writes_to_a_bucket() {
     let hosts = Repository::new();
     let store = Store::start(&hosts);
-    hosts.describe(1_000_000_000, store.place.clone());
+    hosts.describe(1_000_000_000, store.location.clone());
     // The bucket has backups and no owner, as release 0.2.0 leaves it. They go to the repository that has made backups before.
-    let k3s = beside(&hosts, &store, "k3s");
+    let k3s = second_repository(&hosts, &store, "k3s");
     k3s.check("one", &["copy", "shelf"], "have no recorded owner");
     let metrics = hosts.0.path().join("volume/metrics");
     fs::create_dir(&metrics).unwrap();
@@ -36,13 +36,13 @@ fn only_one_target_writes_to_a_bucket() {
     hosts.check("one", &["copy", "shelf"], "shelf is backed up");
 
     let refused = "belong to target hosts, so target k3s does not write there";
-    for words in [&["check"][..], &["copy", "shelf"], &["forget", "other"]] {
-        k3s.check("one", words, refused);
+    for args in [&["check"][..], &["copy", "shelf"], &["forget", "other"]] {
+        k3s.check("one", args, refused);
     }
     k3s.renew("one");
     assert_eq!(k3s.moments("one").len(), 1);
     k3s.check("one", &["restore", "shelf", "--yes"], "restored into shelf");
-    beside(&hosts, &store, "hosts").check("one", &["check"], "backups can be kept");
+    second_repository(&hosts, &store, "hosts").check("one", &["check"], "backups can be kept");
 
     k3s.check("one", &["take-over"], "belong to target k3s");
     k3s.check("one", &["copy", "shelf"], "shelf is backed up");
@@ -55,7 +55,7 @@ fn an_empty_bucket_goes_to_the_first_target() {
     let first = Repository::new();
     let store = Store::start(&first);
     let [k3s, hosts] = ["k3s", "hosts"].map(|target| {
-        let repository = beside(&first, &store, target);
+        let repository = second_repository(&first, &store, target);
         repository.set("cluster", json!("new"));
         repository
     });
@@ -69,9 +69,9 @@ fn an_empty_bucket_goes_to_the_first_target() {
 fn the_repository_of_another_target_receives_no_wal() {
     let hosts = Repository::new();
     let store = Store::start(&hosts);
-    hosts.describe(1_000_000_000, store.place.clone());
+    hosts.describe(1_000_000_000, store.location.clone());
     hosts.check("one", &["take-over"], "belong to target hosts");
-    let k3s = beside(&hosts, &store, "k3s");
+    let k3s = second_repository(&hosts, &store, "k3s");
     let free = TcpListener::bind("127.0.0.1:0").unwrap().local_addr();
     let address = free.unwrap();
     let (folder, keys) = (k3s.0.path(), hosts.0.path().display());
@@ -99,7 +99,7 @@ fn the_repository_of_another_target_receives_no_wal() {
         TcpStream::connect(address).is_ok()
     };
     let before = listens_within(3);
-    beside(&hosts, &store, "k3s").check("one", &["take-over"], "belong to target k3s");
+    second_repository(&hosts, &store, "k3s").check("one", &["take-over"], "belong to target k3s");
     let after = listens_within(60);
     let mut kill = Command::new("sh");
     let ended = kill.args(["-c", &format!("kill {}", serve.id())]).status();
@@ -139,8 +139,8 @@ for version, system in [("17", "4"), ("15", "1"), ("15", "4"), ("16", "4"), ("16
     let repository = Repository::new();
     let mut python = Command::new("python3");
     python.args(["-c", CASES]).current_dir(repository.0.path());
-    let said = String::from_utf8(python.output().unwrap().stdout).unwrap();
-    let upgraded = said.lines().map(|line| line.contains("backups continue"));
+    let stdout = String::from_utf8(python.output().unwrap().stdout).unwrap();
+    let upgraded = stdout.lines().map(|line| line.contains("backups continue"));
     let expected = [true, true, false, false, false];
-    assert_eq!(upgraded.collect::<Vec<_>>(), expected, "{said}");
+    assert_eq!(upgraded.collect::<Vec<_>>(), expected, "{stdout}");
 }

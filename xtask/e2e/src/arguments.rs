@@ -5,8 +5,8 @@ use lurus_commands::tool::Arguments;
 
 /// Reads what follows `--` on the command line.
 pub(crate) fn rest<T: Parser>(arguments: &Arguments) -> T {
-    let words = arguments.rest.iter().map(String::as_str);
-    T::parse_from(["e2e"].into_iter().chain(words))
+    let args = arguments.rest.iter().map(String::as_str);
+    T::parse_from(["e2e"].into_iter().chain(args))
 }
 
 /// The first argument of a process that does the work of the test on a host. No command has this name.

@@ -11,13 +11,13 @@ use redis::{
 };
 
 use crate::contract::{self, LocalAddress};
-use crate::tls::Trust;
+use crate::tls::ClusterCa;
 
 /// A server and its password.
 pub(crate) struct Cache {
     pub(crate) entry: contract::Redis,
     pub(crate) password: String,
-    pub(crate) trust: Trust,
+    pub(crate) trust: ClusterCa,
 }
 
 const KEY: &str = "lurus-e2e:cache";
@@ -66,14 +66,14 @@ pub(crate) fn connection_info(
 }
 
 /// A client for one server.
-pub(crate) fn client(info: ConnectionInfo, trust: &Trust) -> Result<redis::Client> {
+pub(crate) fn client(info: ConnectionInfo, trust: &ClusterCa) -> Result<redis::Client> {
     Ok(match matches!(info.addr(), ConnectionAddr::TcpTls { .. }) {
         true => redis::Client::build_with_tls(info, certificates(trust)?)?,
         false => redis::Client::open(info)?,
     })
 }
 
-pub(crate) fn certificates(trust: &Trust) -> Result<TlsCertificates> {
+pub(crate) fn certificates(trust: &ClusterCa) -> Result<TlsCertificates> {
     Ok(TlsCertificates {
         client_tls: None,
         root_cert: Some(trust.pem()?),

@@ -13,7 +13,7 @@ use anyhow::{Context, Result, bail, ensure};
 use lurus_spec::targets::compose::{Container, ServiceKind, shortfalls};
 use tokio::process::Command;
 
-use self::health::Asked;
+use self::health::HealthChecks;
 pub use self::health::NEVER;
 use crate::layout::Layout;
 use crate::process;
@@ -21,30 +21,30 @@ use crate::wait;
 
 /// A project that this run may create and destroy.
 pub struct Project {
-    engine: Engine,
+    docker: Docker,
     name: String,
     files: Vec<PathBuf>,
     env_file: PathBuf,
     layout: Layout,
     left_out: BTreeSet<String>,
     /// Set if the run checks the health of members itself, instead of the engine.
-    asked: Option<Asked>,
+    health_checks: Option<HealthChecks>,
 }
 
 /// A Docker engine: the command line that comes before the arguments of `docker`.
 #[derive(Debug, Clone)]
-pub struct Engine(Vec<String>);
+pub struct Docker(Vec<String>);
 
 /// Runs commands in the container of a service.
 #[expect(async_fn_in_trait, reason = "every caller waits for the answer itself")]
-pub trait Inside {
+pub trait ContainerExec {
     /// Runs a command inside `service` and returns what it printed.
     async fn exec(&self, service: &str, command: &[String]) -> Result<String>;
 }
 
 /// A service that is not started because an image is not available.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct LeftOut {
+pub struct SkippedService {
     pub service: String,
     /// The missing image: its own, or that of a service that it depends on.
     pub image: String,
@@ -80,30 +80,30 @@ impl Project {
         env_file: PathBuf,
         groups: &BTreeMap<String, Vec<String>>,
     ) -> Result<Self> {
-        must_be_ours(&name)?;
-        let engine = Engine::here();
+        ensure_test_project(&name)?;
+        let engine = Docker::local();
         let list = Container::list_as(None, "{{.Label \"com.docker.compose.project\"}}");
         let list: Vec<&str> = list.iter().map(String::as_str).collect();
-        must_be_alone(&name, &engine.docker(&list, QUERY).await?)?;
+        ensure_only_project(&name, &engine.docker(&list, QUERY).await?)?;
         Self::open(engine, name, files, env_file, groups).await
     }
 
     /// Opens the project `name` of these files on an engine that no other project uses.
     pub async fn open(
-        engine: Engine,
+        docker: Docker,
         name: String,
         files: Vec<PathBuf>,
         env_file: PathBuf,
         groups: &BTreeMap<String, Vec<String>>,
     ) -> Result<Self> {
         let mut project = Self {
-            engine,
+            docker,
             name,
             files,
             env_file,
             layout: Layout::default(),
             left_out: BTreeSet::new(),
-            asked: None,
+            health_checks: None,
         };
         let config = ["config", "--format", "json"];
         let config = project.compose(&config, QUERY).await?;
@@ -113,10 +113,10 @@ impl Project {
 
     /// Checks the health of members when the run needs the result, not at the interval in the files. This way checks do not slow
     /// down members under load.
-    pub fn check_when_asked(&mut self) -> Result<()> {
-        let asked = Asked::new(&self.layout)?;
+    pub fn check_on_demand(&mut self) -> Result<()> {
+        let asked = HealthChecks::new(&self.layout)?;
         self.files.push(asked.overlay.path().to_owned());
-        self.asked = Some(asked);
+        self.health_checks = Some(asked);
         Ok(())
     }
 
@@ -130,11 +130,11 @@ impl Project {
     }
 
     /// Leaves out the services whose image is not on the engine and cannot be pulled, and the services that depend on them.
-    pub async fn leave_out_what_cannot_be_had(&mut self) -> Result<BTreeSet<LeftOut>> {
+    pub async fn skip_unavailable_images(&mut self) -> Result<BTreeSet<SkippedService>> {
         let services = self.layout.services();
         let pulled = services.filter(|(_, service)| !service.is_built());
         let images: BTreeSet<&str> = pulled.map(|(_, service)| service.image()).collect();
-        let engine = &self.engine;
+        let engine = &self.docker;
         let tried = images.into_iter().map(|image| async move {
             let inspect = ["image", "inspect", "--format", "{{.Id}}", image];
             if engine.docker(&inspect, QUERY).await.is_ok() {
@@ -153,7 +153,7 @@ impl Project {
             for service in self.layout.waiting_for(&roots) {
                 if self.left_out.insert(service.clone()) {
                     let image = image.clone();
-                    left_out.insert(LeftOut { service, image });
+                    left_out.insert(SkippedService { service, image });
                 }
             }
         }
@@ -188,15 +188,15 @@ impl Project {
         let named: Vec<&str> = kinds.keys().map(String::as_str).collect();
         let arguments = [&["up", "--detach", "--quiet-pull"], named.as_slice()].concat();
         self.compose(&arguments, bound).await?;
-        let mut shown = String::new();
+        let mut preview_text = String::new();
         let left = bound.saturating_sub(start.elapsed());
         wait::until("up", left, Duration::from_secs(2), async || {
             let outcome = self.waiting(&kinds).await;
             if let Err(waiting) = &outcome {
                 let waiting = format!("{waiting:#}");
-                if waiting != shown {
+                if waiting != preview_text {
                     eprintln!("  {:5.1} s  {waiting}", start.elapsed().as_secs_f64());
-                    shown = waiting;
+                    preview_text = waiting;
                 }
             }
             outcome
@@ -232,13 +232,13 @@ impl Project {
 
     /// Deletes the volumes of members that the files no longer name. A new member of the same name would start with their data.
     async fn delete_volumes(&self) -> Result<()> {
-        let own = format!("label=com.docker.compose.project={}", self.name);
-        let list = ["volume", "ls", "--quiet", "--filter", &own];
-        let left = self.engine.docker(&list, QUERY).await?;
+        let project_filter = format!("label=com.docker.compose.project={}", self.name);
+        let list = ["volume", "ls", "--quiet", "--filter", &project_filter];
+        let left = self.docker.docker(&list, QUERY).await?;
         let mut remove = vec!["volume", "rm", "--force"];
         remove.extend(left.lines());
         if remove.len() > 3 {
-            self.engine.docker(&remove, DOWN).await?;
+            self.docker.docker(&remove, DOWN).await?;
         }
         Ok(())
     }
@@ -252,16 +252,16 @@ impl Project {
         }
         let names = services.join(" and ");
         let ids: Vec<&str> = ids.iter().map(String::as_str).collect();
-        if let Some(asked) = &self.asked {
+        if let Some(asked) = &self.health_checks {
             asked.forget(&ids);
         }
         let kill = [&["kill", "--signal", "KILL"], &ids[..]].concat();
-        let killed = self.engine.docker(&kill, QUERY).await;
+        let killed = self.docker.docker(&kill, QUERY).await;
         killed.with_context(|| format!("{names} cannot be killed"))?;
         let what = format!("{names}: gone");
         let inspect = [&["inspect", "--format", "{{.State.Running}}"], &ids[..]].concat();
         wait::until(&what, QUERY, Duration::from_millis(100), async || {
-            let running = self.engine.docker(&inspect, QUERY).await?;
+            let running = self.docker.docker(&inspect, QUERY).await?;
             ensure!(!running.contains("true"), "still running after SIGKILL");
             Ok(())
         })
@@ -274,11 +274,13 @@ impl Project {
         let mut containers = self.containers().await?;
         containers.retain(|container| container.service == service);
         ensure!(
-            containers.iter().all(|own| own.state != "running"),
+            containers
+                .iter()
+                .all(|candidate| candidate.state != "running"),
             "{service} was killed, but something restarted it before the test did"
         );
         let id = self.container(service).await?;
-        let started = self.engine.docker(&["start", &id], QUERY).await;
+        let started = self.docker.docker(&["start", &id], QUERY).await;
         started.with_context(|| format!("{service} cannot be started again"))?;
         Ok(())
     }
@@ -301,11 +303,14 @@ impl Project {
             return;
         };
         // Without its own checks, the engine says of every container that it is starting.
-        if let Some(asked) = &self.asked {
-            asked.ask(&self.engine, &mut containers).await;
+        if let Some(asked) = &self.health_checks {
+            asked.run(&self.docker, &mut containers).await;
         }
         for (service, kind) in self.kinds() {
-            for container in containers.iter().filter(|own| own.service == service) {
+            for container in containers
+                .iter()
+                .filter(|candidate| candidate.service == service)
+            {
                 if let Some(reason) = container.shortfall(kind) {
                     eprintln!("  {service} is not ready: {reason}");
                     self.explain(container).await;
@@ -321,15 +326,15 @@ impl Project {
 
     /// Prints the last health check and the last log lines of a container that is not ready.
     async fn explain(&self, container: &Container) {
-        if self.asked.is_some()
+        if self.health_checks.is_some()
             && container.health == "starting"
-            && let Err(why) = health::check(&self.engine, &container.id).await
+            && let Err(why) = health::check(&self.docker, &container.id).await
         {
             eprintln!("    health check: {why:#}");
         }
         let format = "{{if .State.Health}}{{range .State.Health.Log}}{{.Output}}{{end}}{{end}}";
         let inspect = ["inspect", "--format", format, &container.id];
-        if let Ok(output) = self.engine.docker(&inspect, QUERY).await
+        if let Ok(output) = self.docker.docker(&inspect, QUERY).await
             && let Some(last) = output.lines().rfind(|line| !line.trim().is_empty())
         {
             eprintln!("    last health check: {}", last.trim());
@@ -341,8 +346,8 @@ impl Project {
     async fn waiting(&self, kinds: &BTreeMap<String, ServiceKind>) -> Result<()> {
         let mut containers = self.containers().await?;
         containers.retain(|container| kinds.contains_key(&container.service));
-        if let Some(asked) = &self.asked {
-            asked.ask(&self.engine, &mut containers).await;
+        if let Some(asked) = &self.health_checks {
+            asked.run(&self.docker, &mut containers).await;
         }
         let services = kinds.iter().map(|(name, kind)| (name.as_str(), *kind));
         let missing = shortfalls(services, &containers);
@@ -353,8 +358,8 @@ impl Project {
     /// The id of the only container of `service`.
     async fn container(&self, service: &str) -> Result<String> {
         let containers = self.containers().await?.into_iter();
-        let mut own = containers.filter(|container| container.service == service);
-        match (own.next(), own.next()) {
+        let mut service_containers = containers.filter(|container| container.service == service);
+        match (service_containers.next(), service_containers.next()) {
             (Some(container), None) => Ok(container.id),
             (Some(_), Some(_)) => {
                 bail!("service {service} has several containers, but the test expects one")
@@ -369,7 +374,7 @@ impl Project {
     async fn containers(&self) -> Result<Vec<Container>> {
         let list = Container::list(&self.name);
         let list: Vec<&str> = list.iter().map(String::as_str).collect();
-        let text = self.engine.docker(&list, QUERY).await?;
+        let text = self.docker.docker(&list, QUERY).await?;
         Container::parse(&text).context("cannot read the output of `docker ps`")
     }
 
@@ -391,13 +396,13 @@ impl Project {
         arguments.extend(files.iter().map(String::as_str));
         arguments.extend(command);
         let called = format!("docker compose {}", command[0]);
-        process::run(&called, self.engine.command(&arguments), bound).await
+        process::run(&called, self.docker.command(&arguments), bound).await
     }
 
     /// Prints the last log lines of a container.
     async fn print_logs(&self, container: &Container) {
         eprintln!("    last lines of {}:", container.service);
-        let logs = self.engine.command(&container.log());
+        let logs = self.docker.command(&container.log());
         if let Ok(output) = process::output("docker logs", "docker", logs, QUERY).await {
             let out = String::from_utf8_lossy(&output.stdout);
             let errors = String::from_utf8_lossy(&output.stderr);
@@ -408,25 +413,25 @@ impl Project {
     }
 }
 
-impl Inside for Project {
+impl ContainerExec for Project {
     async fn exec(&self, service: &str, command: &[String]) -> Result<String> {
         let id = self.container(service).await?;
         let mut arguments = vec!["exec", id.as_str()];
         arguments.extend(command.iter().map(String::as_str));
-        let printed = self.engine.docker(&arguments, QUERY).await;
+        let printed = self.docker.docker(&arguments, QUERY).await;
         printed.with_context(|| format!("inside {service}"))
     }
 }
 
-impl Engine {
+impl Docker {
     /// The engine of this machine.
-    pub fn here() -> Self {
+    pub fn local() -> Self {
         Self(vec!["docker".to_owned()])
     }
 
-    /// Another engine. `words` is the command that runs `docker` there.
-    pub fn through(words: impl IntoIterator<Item = String>) -> Self {
-        Self(words.into_iter().chain(["docker".to_owned()]).collect())
+    /// Another engine. `args` is the command that runs `docker` there.
+    pub fn through(args: impl IntoIterator<Item = String>) -> Self {
+        Self(args.into_iter().chain(["docker".to_owned()]).collect())
     }
 
     /// Its ID, which is the same for all users of the engine.
@@ -461,7 +466,7 @@ fn waits(all: usize, missing: &BTreeMap<&str, String>) -> String {
 }
 
 /// Refuses names of other projects, because the project is deleted with its volumes.
-fn must_be_ours(name: &str) -> Result<()> {
+fn ensure_test_project(name: &str) -> Result<()> {
     ensure!(
         name.starts_with(PREFIX),
         "the test deletes project `{name}` with its volumes: give --project a name that begins with {PREFIX}"
@@ -471,7 +476,7 @@ fn must_be_ours(name: &str) -> Result<()> {
 
 /// Refuses to start if another project of this driver has containers, because both use the same ports and networks. `others` has
 /// the project of each container on the engine, one per line.
-fn must_be_alone(name: &str, others: &str) -> Result<()> {
+fn ensure_only_project(name: &str, others: &str) -> Result<()> {
     let mut others = others.lines();
     match others.find(|other| other.starts_with(PREFIX) && *other != name) {
         None => Ok(()),

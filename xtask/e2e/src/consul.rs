@@ -9,12 +9,12 @@ use anyhow::{Result, ensure};
 use serde::Deserialize;
 
 use crate::contract::Consul;
-use crate::tls::Trust;
+use crate::tls::ClusterCa;
 
 /// One element of the answer of `GET /v1/health/service/<name>`.
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
-struct Listed {
+struct ServiceEntry {
     service: Instance,
 }
 
@@ -27,7 +27,7 @@ struct Instance {
 /// The number of instances that every member lists as passing. They have to be the instances of the contract that are started.
 pub(crate) async fn listed(
     consul: &Consul,
-    trust: &Trust,
+    trust: &ClusterCa,
     has: impl Fn(&str) -> bool,
 ) -> Result<usize> {
     let mut count = 0;
@@ -38,7 +38,7 @@ pub(crate) async fn listed(
             let placed = placed.iter().map(String::as_str);
             let wanted: BTreeSet<&str> = placed.filter(|service| has(service)).collect();
             let path = format!("/v1/health/service/{name}?passing");
-            let answer: Vec<Listed> = client.json(&path).await?;
+            let answer: Vec<ServiceEntry> = client.json(&path).await?;
             let passing = passing(&answer);
             ensure!(
                 passing == wanted,
@@ -52,7 +52,7 @@ pub(crate) async fn listed(
 }
 
 /// The members that an answer lists.
-fn passing(answer: &[Listed]) -> BTreeSet<&str> {
+fn passing(answer: &[ServiceEntry]) -> BTreeSet<&str> {
     let listed = answer.iter();
     let members = listed.filter_map(|listed| listed.service.meta.get("member"));
     members.map(String::as_str).collect()
@@ -64,7 +64,7 @@ mod tests {
 
     #[test]
     fn an_answer_is_read_as_consul_gives_it() {
-        let answer: Vec<Listed> = serde_json::from_str(
+        let answer: Vec<ServiceEntry> = serde_json::from_str(
             r#"[{"Node": {"Node": "consul-1", "Address": "10.0.1.151"}, "Service": {"ID": "pg-primary:haproxy-1",
             "Service": "pg-primary", "Tags": ["haproxy"], "Address": "haproxy-1", "Meta": {"member": "haproxy-1"}, "Port": 5000},
             "Checks": [{"CheckID": "service:pg-primary:haproxy-1", "Status": "passing"}]}]"#,

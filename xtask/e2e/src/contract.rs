@@ -392,7 +392,7 @@ impl Clients {
     }
 
     /// Refuses a contract without components, because it leaves nothing to test.
-    pub fn must_name_something(&self) -> Result<()> {
+    pub fn ensure_not_empty(&self) -> Result<()> {
         ensure!(
             !self.components().is_empty(),
             "the contract has no components: nothing to test"
@@ -401,7 +401,7 @@ impl Clients {
     }
 
     /// Sends every request from outside to one address, which belongs to the member that currently holds it.
-    pub fn come_in_through(&mut self, address: IpAddr) {
+    pub fn connect_via(&mut self, address: IpAddr) {
         for https in &mut self.https {
             https.members.truncate(1);
             for member in &mut https.members {
@@ -463,7 +463,7 @@ mod tests {
     #[test]
     fn a_member_is_named_like_its_service_unless_it_says_otherwise() {
         let clients = Clients::parse(NATS, "minimal").unwrap();
-        clients.must_name_something().unwrap();
+        clients.ensure_not_empty().unwrap();
         let members = clients.jetstream[0].members.iter();
         let names: Vec<_> = members.map(AddressedMember::name).collect();
         assert_eq!(names, ["nats-1", "n2"]);
@@ -482,7 +482,7 @@ mod tests {
             assert!(text.contains(refusal), "{text}");
         }
         let nothing = Clients::parse(r#"{"cluster": "minimal"}"#, "minimal").unwrap();
-        let text = nothing.must_name_something().unwrap_err().to_string();
+        let text = nothing.ensure_not_empty().unwrap_err().to_string();
         assert!(text.contains("nothing to test"), "{text}");
     }
 }

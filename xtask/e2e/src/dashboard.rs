@@ -14,7 +14,7 @@ use crate::files::sorted;
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Panel {
     /// Its name in messages: `the panel "Primary" of pg`.
-    pub(crate) what: String,
+    pub(crate) description: String,
     pub(crate) expression: String,
 }
 
@@ -50,7 +50,7 @@ fn collect(panels: &Value, dashboard: &str, found: &mut Vec<Panel>) {
         let title = panel["title"].as_str().unwrap_or_default();
         for target in panel["targets"].as_array().into_iter().flatten() {
             found.extend(target["expr"].as_str().map(|expression| Panel {
-                what: format!("the panel {title:?} of {dashboard}"),
+                description: format!("the panel {title:?} of {dashboard}"),
                 expression: filled(expression),
             }));
         }
@@ -113,7 +113,7 @@ mod tests {
         let mut found = Vec::new();
         collect(&json, "pg", &mut found);
         let expected = [("a", "x"), ("a", "y"), ("b", "z")].map(|(title, query)| Panel {
-            what: format!("the panel {title:?} of pg"),
+            description: format!("the panel {title:?} of pg"),
             expression: query.to_owned(),
         });
         assert_eq!(found, expected);

@@ -5,8 +5,9 @@
 /// A command that runs `line`, which starts a member of `project`, and stops this member as soon as it has printed `text`. It fails
 /// if the text does not come. Ctrl-C, which an operator would press, only reaches a member through a terminal.
 pub fn ended(line: &str, text: &str, project: &str) -> String {
-    let own = format!("--filter label=com.docker.compose.project={project}");
-    let members = format!("docker ps --quiet {own} --filter label=com.docker.compose.oneoff=True");
+    let project_filter = format!("--filter label=com.docker.compose.project={project}");
+    let members =
+        format!("docker ps --quiet {project_filter} --filter label=com.docker.compose.oneoff=True");
     let waits = format!("timeout --foreground 120 grep --quiet --fixed-strings '{text}'");
     let stops = format!("for member in $({members}); do docker stop \"$member\"; done");
     // An error quotes what comes on standard error.

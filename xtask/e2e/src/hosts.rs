@@ -31,26 +31,26 @@ use lurus_spec::plan::{Plan, Platform as _};
 use lurus_spec::targets::hosts::Hosts;
 
 pub(crate) use self::change::keep_older_encryption;
-use self::change::{Change, Described, changed, upgraded};
+use self::change::{Change, GeneratedCluster, changed, upgraded};
 use self::fault::Fault;
 use self::injection::Failure;
 use self::runbook::SshShell;
 use self::site::{CLIENT, Site, named};
-use self::subset::Part;
+use self::subset::ComponentSubset;
 use crate::arguments::{ON_HOST, rest};
-use crate::compose::{Inside, LeftOut, Project};
+use crate::compose::{ContainerExec, Project, SkippedService};
 use crate::contract::Clients;
 use crate::env_file::EnvFile;
 use crate::files::read;
 use crate::images;
 use crate::interrupt::interruptible;
 use crate::lane::Lane;
-use crate::local_test::Bounds;
-use crate::provisioner::{self, Program};
-use crate::remote::{self, Ask, Listed, Post, Remote};
-use crate::results::Score;
+use crate::local_test::Limits;
+use crate::provisioner::{self, Provisioner};
+use crate::remote::{self, AgentConfig, AgentRequest, ListedLane, RemoteLane};
+use crate::results::Results;
 use crate::service::postgres::RECONNECTING;
-use crate::service::{self, Offer, Service, Victim, Writer};
+use crate::service::{self, LaneSpec, Service, Victim, Writer};
 use crate::wait::{self, INTERVAL};
 
 /// Tests the files for hosts, each on a host of its own
@@ -58,7 +58,7 @@ use crate::wait::{self, INTERVAL};
 #[command(name = "cargo xtask e2e CLUSTER --hosts --")]
 pub(crate) struct Options {
     #[command(flatten)]
-    bounds: Bounds,
+    bounds: Limits,
     /// A service whose ports are not checked, because its substitute image does not have all of them; counted as left out
     #[arg(long, value_name = "SERVICE")]
     unseen: Vec<String>,
@@ -95,7 +95,7 @@ pub(crate) async fn run(files: &Files, compiled: &Compiled, arguments: &Argument
     let options: Options = rest(arguments);
     let plan = compiled.plans.get(Hosts.name());
     let plan = plan.with_context(|| format!("{} is not compiled for hosts", compiled.name))?;
-    let part = Part::new(plan, &arguments.only)?;
+    let part = ComponentSubset::new(plan, &arguments.only)?;
     let site = Site::new(plan, &part)?;
     let program = match &arguments.hosts {
         Some(Some(program)) => program.canonicalize_utf8()?.into_std_path_buf(),
@@ -111,7 +111,7 @@ pub(crate) async fn run(files: &Files, compiled: &Compiled, arguments: &Argument
         }
         Ok(cluster)
     };
-    let today = Described::write(files, described()?, &root.join("today"), None)?;
+    let today = GeneratedCluster::write(files, described()?, &root.join("today"), None)?;
     let folder = today.hosts.clone();
     // The clients of the test get the same secrets and certificates as an operator.
     today.share_secrets(&folder)?;
@@ -120,12 +120,12 @@ pub(crate) async fn run(files: &Files, compiled: &Compiled, arguments: &Argument
         let from = from.join(compiled.known_as()).join(Hosts.name());
         let older = root.join("older");
         let change = upgraded(today, plan, &from, &older)?;
-        (First::Older(older), Some(change))
+        (InitialFiles::Older(older), Some(change))
     } else if options.partial.is_none() && part.has(files.change().component) {
         let change = changed(&today, compiled, plan, &root.join("changed"))?;
-        (First::Today(today), change)
+        (InitialFiles::Today(today), change)
     } else {
-        (First::Today(today), None)
+        (InitialFiles::Today(today), None)
     };
     part.cut(&root, &folder)?;
     images::build(&root)?;
@@ -134,14 +134,14 @@ pub(crate) async fn run(files: &Files, compiled: &Compiled, arguments: &Argument
         &read(folder.join("clients.json").as_ref())?,
         compiled.known_as(),
     )?;
-    clients.must_name_something()?;
+    clients.ensure_not_empty()?;
     // The agents on the hosts run this same program. This link leads to it even if cargo has replaced its file in the meantime.
     std::fs::copy("/proc/self/exe", folder.join(AGENT)).context("cannot copy this program")?;
     let secrets = EnvFile::parse(&read(folder.join(".env").as_ref())?)?;
-    let mut field = Field {
+    let mut field = HostsTest {
         services: service::services(&clients, &secrets, folder.as_ref(), OBSERVER)?,
         shell: SshShell::new(root.join(TOOLS), &program).await?,
-        program: Program(program.clone()),
+        program: Provisioner(program.clone()),
         unseen: options.unseen.iter().cloned().collect(),
         virtual_addresses: clients.floating.values().flatten().copied().collect(),
         cluster: compiled.known_as().to_owned(),
@@ -157,7 +157,7 @@ pub(crate) async fn run(files: &Files, compiled: &Compiled, arguments: &Argument
         projects: BTreeMap::new(),
         lanes: Vec::new(),
         roles: Vec::new(),
-        score: Score::default(),
+        score: Results::default(),
     };
     let outcome = interruptible(field.run(first, change)).await;
     if let Err(why) = outcome {
@@ -198,21 +198,21 @@ const SET_UP: Duration = Duration::from_secs(60);
 
 /// What the hosts start with.
 #[expect(clippy::large_enum_variant, reason = "there is only one")]
-enum First {
-    Today(Described),
+enum InitialFiles {
+    Today(GeneratedCluster),
     /// The folder with the older files of each host.
     Older(Utf8PathBuf),
 }
 
 /// The state of a run.
-struct Field {
+struct HostsTest {
     /// The cluster's name on its hosts.
     cluster: String,
     described: Cluster,
     files: Files,
     plan: Plan,
     /// The components that are started.
-    part: Part,
+    part: ComponentSubset,
     /// The folder that the hosts can read.
     root: Utf8PathBuf,
     /// The folder in it with what clients know.
@@ -220,7 +220,7 @@ struct Field {
     options: Options,
     /// Services whose ports the test does not check.
     unseen: BTreeSet<String>,
-    program: Program,
+    program: Provisioner,
     clients: Clients,
     site: Site,
     virtual_addresses: Vec<IpAddr>,
@@ -232,13 +232,13 @@ struct Field {
     lanes: Vec<Lane>,
     /// For each service, the initial addresses of the roles that an operator moves back after a failure.
     roles: Vec<Vec<SocketAddr>>,
-    score: Score,
+    score: Results,
 }
 
 /// The engines of all hosts, to run a command in a container on any host.
-struct Engines<'a>(&'a BTreeMap<String, Project>);
+struct DockerHosts<'a>(&'a BTreeMap<String, Project>);
 
-impl Inside for Engines<'_> {
+impl ContainerExec for DockerHosts<'_> {
     async fn exec(&self, service: &str, command: &[String]) -> Result<String> {
         let project = self.0.values().find(|project| project.has(service));
         let project = project.with_context(|| format!("no host runs {service}"))?;
@@ -246,29 +246,29 @@ impl Inside for Engines<'_> {
     }
 }
 
-impl Field {
-    async fn run(&mut self, first: First, change: Option<Change>) -> Result<()> {
+impl HostsTest {
+    async fn run(&mut self, first: InitialFiles, change: Option<Change>) -> Result<()> {
         for host in &self.options.lose {
             ensure!(
                 self.site.hosts.contains_key(host),
                 "`--lose {host}`: the cluster has no such host"
             );
         }
-        self.come_up(&first).await?;
+        self.start_cluster(&first).await?;
         self.exercise().await?;
         // The ports are those of today's files, which an older firewall may not admit.
         if change.is_none() {
-            self.knock().await?;
+            self.scan_ports().await?;
         }
         self.open_lanes().await?;
         let post = self.first_post(None)?;
         for place in 0..self.services.len() {
-            let roles = remote::ask(&post, &Ask::Roles(place)).await?;
+            let roles = remote::request_once(&post, &AgentRequest::Roles(place)).await?;
             self.roles.push(roles);
         }
         if let Some(change) = change {
             self.make(&change).await?;
-            self.knock().await?;
+            self.scan_ports().await?;
         }
         if let Some(named) = self.options.partial.clone() {
             return self
@@ -287,7 +287,7 @@ impl Field {
             named => named.to_vec(),
         };
         for host in hosts {
-            for fault in [Fault::Cut, Fault::Killed] {
+            for fault in [Fault::Disconnected, Fault::Killed] {
                 self.lose(&host, fault).await?;
             }
         }
@@ -295,7 +295,7 @@ impl Field {
     }
 
     /// Creates the hosts, and starts the cluster on them.
-    async fn come_up(&mut self, first: &First) -> Result<()> {
+    async fn start_cluster(&mut self, first: &InitialFiles) -> Result<()> {
         eprintln!("creating hosts");
         self.program.call(&["down"]).await?;
         let step = "first start";
@@ -307,28 +307,28 @@ impl Field {
         let client = named(CLIENT, &self.site.client);
         self.program.up(&["--bare"], folder, &[client]).await?;
         let event = "the hosts are running";
-        self.score.happened(step, event, start, SET_UP);
+        self.score.record_event(step, event, start, SET_UP);
 
         eprintln!("starting the members");
         let start = Instant::now();
         let bound = self.options.bounds.up;
         match first {
-            First::Today(today) => {
+            InitialFiles::Today(today) => {
                 self.roll_out(today).await?;
                 self.check_components().await;
             }
-            First::Older(older) => self.start_older(older).await?,
+            InitialFiles::Older(older) => self.start_older(older).await?,
         }
         for (host, project) in &self.projects {
             let what = format!("{host} is ready");
             wait::until(&what, bound, INTERVAL, async || project.all_ready().await).await?;
         }
         let event = "every service is ready";
-        self.score.happened(step, event, start, bound);
+        self.score.record_event(step, event, start, bound);
         let left = bound.saturating_sub(start.elapsed());
-        self.wait_whole(left, None).await?;
+        self.wait_healthy(left, None).await?;
         let event = "every member has joined and is up to date";
-        self.score.happened(step, event, start, bound);
+        self.score.record_event(step, event, start, bound);
         let title = "each host starts from its own folder";
         self.score.check("", title, Ok(()));
         let left = bound.saturating_sub(start.elapsed());
@@ -340,14 +340,14 @@ impl Field {
         for host in self.site.hosts.keys() {
             let folder = hosts.join(host).into_std_path_buf();
             let mut project = Project::open(
-                self.program.engine(host),
+                self.program.docker(host),
                 self.plan.identity().project(),
                 vec![folder.join(COMPOSE)],
                 folder.join(".env"),
                 &self.clients.groups,
             )
             .await?;
-            for LeftOut { service, image } in project.leave_out_what_cannot_be_had().await? {
+            for SkippedService { service, image } in project.skip_unavailable_images().await? {
                 let known = self.projects.get(host);
                 if known.is_none_or(|known| known.has(&service)) {
                     let why = format!("image {image} is not available");
@@ -381,7 +381,7 @@ impl Field {
                 | Service::Etcd(_) => self.first_post(None)?,
             };
             let steps: Vec<(String, Option<String>)> =
-                remote::ask(&post, &Ask::Exercise(place)).await?;
+                remote::request_once(&post, &AgentRequest::Exercise(place)).await?;
             for (title, fault) in steps {
                 let outcome = fault.map_or(Ok(()), |why| Err(anyhow!(why)));
                 self.score.check(service.component(), &title, outcome);
@@ -394,17 +394,17 @@ impl Field {
     async fn open_lanes(&mut self) -> Result<()> {
         let posts = self.site.hosts.keys().map(|host| self.post(host));
         for post in posts.chain([self.client_post()]).collect::<Vec<_>>() {
-            let listed: Vec<Listed> = remote::ask(&post, &Ask::Lanes).await?;
+            let listed: Vec<ListedLane> = remote::request_once(&post, &AgentRequest::Lanes).await?;
             for listed in listed {
                 if listed.key.ends_with(RECONNECTING) && self.options.partial.is_none() {
                     continue;
                 }
                 let place = listed.place;
-                let offer = Offer {
+                let offer = LaneSpec {
                     key: listed.key.clone(),
                     title: format!("{}: {}", post.host, listed.title),
-                    door: None,
-                    writer: Writer::Remote(Remote {
+                    address: None,
+                    writer: Writer::Remote(RemoteLane {
                         post: post.clone(),
                         listed,
                         agent: None,
@@ -413,7 +413,7 @@ impl Field {
                 let mut lane = Lane::new(offer, place);
                 if self.options.partial.is_some() {
                     // They write for most of an hour.
-                    lane.pace = Duration::from_millis(500);
+                    lane.interval = Duration::from_millis(500);
                 }
                 lane.post = Some(post.clone());
                 self.lanes.push(lane);
@@ -423,7 +423,7 @@ impl Field {
     }
 
     /// Waits until every member of every service has joined and is up to date, without asking `away`.
-    async fn wait_whole(&self, bound: Duration, away: Option<&str>) -> Result<()> {
+    async fn wait_healthy(&self, bound: Duration, away: Option<&str>) -> Result<()> {
         let start = Instant::now();
         let post = self.first_post(away)?;
         for (place, service) in self.services.iter().enumerate() {
@@ -432,10 +432,10 @@ impl Field {
             let left = bound.saturating_sub(start.elapsed());
             wait::until(&what, left, INTERVAL, async || match service {
                 Service::Postgres(_) | Service::Etcd(_) => {
-                    service.whole(&Engines(&self.projects)).await
+                    service.check_healthy(&DockerHosts(&self.projects)).await
                 }
                 Service::RedisCluster(_) | Service::JetStream(_) => {
-                    remote::ask(&post, &Ask::Whole(place)).await
+                    remote::request_once(&post, &AgentRequest::Whole(place)).await
                 }
                 Service::Https(_) => Ok(()),
             })
@@ -445,7 +445,7 @@ impl Field {
     }
 
     /// The roles that a host currently has, such as `leader of pg`.
-    async fn leads(&self, host: &str) -> Result<Vec<String>> {
+    async fn roles(&self, host: &str) -> Result<Vec<String>> {
         let post = self.first_post(None)?;
         let mut roles = Vec::new();
         for (place, service) in self.services.iter().enumerate() {
@@ -457,13 +457,18 @@ impl Field {
     }
 
     /// The current leader of a service.
-    async fn leader(&self, post: &Post, place: usize, service: &Service) -> Result<Option<Victim>> {
+    async fn leader(
+        &self,
+        post: &AgentConfig,
+        place: usize,
+        service: &Service,
+    ) -> Result<Option<Victim>> {
         Ok(match service {
             Service::Postgres(_) | Service::Etcd(_) => {
-                service.leader(&Engines(&self.projects)).await?
+                service.leader(&DockerHosts(&self.projects)).await?
             }
             Service::RedisCluster(_) | Service::JetStream(_) => {
-                remote::ask(post, &Ask::Leader(place)).await?
+                remote::request_once(post, &AgentRequest::Leader(place)).await?
             }
             Service::Https(_) => None,
         })
@@ -508,32 +513,33 @@ impl Field {
     }
 
     /// An agent on the first host that is not `away`.
-    fn first_post(&self, away: Option<&str>) -> Result<Post> {
+    fn first_post(&self, away: Option<&str>) -> Result<AgentConfig> {
         let mut hosts = self.site.hosts.keys();
         let host = hosts.find(|host| Some(host.as_str()) != away);
         host.map(|host| self.post(host))
             .context("there is only one host")
     }
 
-    fn post(&self, host: &str) -> Post {
-        let own = self.site.hosts.get(host).map(Vec::as_slice);
-        self.post_of(host, own.unwrap_or_default(), None)
+    fn post(&self, host: &str) -> AgentConfig {
+        let addresses = self.site.hosts.get(host).map(Vec::as_slice);
+        self.post_of(host, addresses.unwrap_or_default(), None)
     }
 
-    fn client_post(&self) -> Post {
+    fn client_post(&self) -> AgentConfig {
         let through = self.virtual_addresses.first();
         let mut post = self.post_of(CLIENT, &self.site.client, through);
-        post.words.push("--outside".to_owned());
+        post.argv.push("--outside".to_owned());
         post
     }
 
-    fn post_of(&self, host: &str, own: &[IpAddr], through: Option<&IpAddr>) -> Post {
+    fn post_of(&self, host: &str, addresses: &[IpAddr], through: Option<&IpAddr>) -> AgentConfig {
         let folder = &self.folder;
         let path = |name: &str| folder.join(name).into_string();
-        let mut words = vec![path(AGENT), ON_HOST.to_owned()];
-        let mut say = |name: &str, value: String| words.extend([format!("--{name}"), value]);
+        let mut args = vec![path(AGENT), ON_HOST.to_owned()];
+        let mut say = |name: &str, value: String| args.extend([format!("--{name}"), value]);
         say("host", host.to_owned());
-        own.iter()
+        addresses
+            .iter()
             .for_each(|address| say("own", address.to_string()));
         through
             .iter()
@@ -541,10 +547,10 @@ impl Field {
         say("cluster", self.cluster.clone());
         say("clients", path("clients.json"));
         say("env-file", path(".env"));
-        Post {
+        AgentConfig {
             program: self.program.clone(),
             host: host.to_owned(),
-            words,
+            argv: args,
         }
     }
 }

@@ -26,7 +26,7 @@ use tokio_tungstenite::client_async;
 use tokio_tungstenite::tungstenite::Message;
 
 /// The time limit for a request, including its connection.
-const PATIENCE: Duration = Duration::from_secs(5);
+const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A client for one server.
 #[derive(Clone)]
@@ -38,12 +38,12 @@ pub(crate) struct Client {
 }
 
 /// A complete answer.
-pub(crate) struct Answer {
+pub(crate) struct FullResponse {
     pub(crate) status: u16,
     pub(crate) text: String,
 }
 
-impl Answer {
+impl FullResponse {
     /// The first characters, for a message.
     pub(crate) fn beginning(&self) -> String {
         self.text.chars().take(200).collect()
@@ -52,9 +52,9 @@ impl Answer {
 
 /// The certificates that a client trusts.
 #[derive(Clone)]
-pub(crate) struct Authority(Arc<ClientConfig>);
+pub(crate) struct TrustedCas(Arc<ClientConfig>);
 
-impl Authority {
+impl TrustedCas {
     /// Trusts only the certificates in these PEM files.
     pub(crate) fn read(files: impl Iterator<Item = PathBuf>) -> Result<Self> {
         let texts = files.map(|file| crate::files::read(&file));
@@ -84,7 +84,7 @@ impl Authority {
 
 impl Client {
     /// A client without TLS.
-    pub(crate) fn plain(address: SocketAddr) -> Self {
+    pub(crate) fn plaintext(address: SocketAddr) -> Self {
         Self {
             address,
             host: address.to_string(),
@@ -101,25 +101,25 @@ impl Client {
     }
 
     /// A client with TLS that sends `host` by SNI and in the header.
-    pub(crate) fn secure(address: SocketAddr, host: &str, authority: &Authority) -> Result<Self> {
+    pub(crate) fn secure(address: SocketAddr, host: &str, ca: &TrustedCas) -> Result<Self> {
         let name = ServerName::try_from(host.to_owned())
             .with_context(|| format!("`{host}` is not a valid host name"))?;
         Ok(Self {
             address,
             host: host.to_owned(),
-            tls: Some((TlsConnector::from(Arc::clone(&authority.0)), name)),
+            tls: Some((TlsConnector::from(Arc::clone(&ca.0)), name)),
             authorization: None,
         })
     }
 
     /// `GET path`. Fails when no complete answer arrives in time. An error status is no failure here.
-    pub(crate) async fn get(&self, path: &str) -> Result<Answer> {
+    pub(crate) async fn get(&self, path: &str) -> Result<FullResponse> {
         let request = self.request(Method::GET, path);
         self.answered(request.body(Full::default())?).await
     }
 
     /// Sends a request with a method that applications do not support.
-    pub(crate) async fn unusual(&self, path: &str) -> Result<Answer> {
+    pub(crate) async fn unusual(&self, path: &str) -> Result<FullResponse> {
         let request = self.request(Method::from_bytes(b"PROPFIND")?, path);
         self.answered(request.body(Full::default())?).await
     }
@@ -153,7 +153,7 @@ impl Client {
         path: &str,
         headers: &[(&str, &str)],
         text: String,
-    ) -> Result<Answer> {
+    ) -> Result<FullResponse> {
         let mut request = self.request(Method::POST, path);
         for (name, value) in headers {
             request = request.header(*name, *value);
@@ -233,12 +233,12 @@ impl Client {
     }
 
     /// The whole answer to a request.
-    async fn answered(&self, request: Request<Full<Bytes>>) -> Result<Answer> {
+    async fn answered(&self, request: Request<Full<Bytes>>) -> Result<FullResponse> {
         in_time(async {
             let response = self.send(request).await?;
             let status = response.status().as_u16();
             let body = response.into_body().collect().await?.to_bytes();
-            Ok(Answer {
+            Ok(FullResponse {
                 status,
                 text: String::from_utf8_lossy(&body).into_owned(),
             })
@@ -271,8 +271,8 @@ trait Connection: AsyncRead + AsyncWrite + Send + Unpin {}
 impl<C: AsyncRead + AsyncWrite + Send + Unpin> Connection for C {}
 
 async fn in_time<T>(answer: impl Future<Output = Result<T>>) -> Result<T> {
-    match tokio::time::timeout(PATIENCE, answer).await {
+    match tokio::time::timeout(TIMEOUT, answer).await {
         Ok(answer) => answer,
-        Err(_) => bail!("no answer within {} s", PATIENCE.as_secs()),
+        Err(_) => bail!("no answer within {} s", TIMEOUT.as_secs()),
     }
 }

@@ -42,7 +42,7 @@ pub fn build(folder: &Utf8Path) -> Result<()> {
     if command.stdin(Stdio::null()).status()?.success() {
         return Ok(());
     }
-    if let Some(image) = images.into_iter().find(|image| !is_there(image)) {
+    if let Some(image) = images.into_iter().find(|image| !is_present(image)) {
         bail!("{image} cannot be built; the reason is printed above");
     }
     eprintln!("  left out: building the images (it failed, so the test runs older ones)");
@@ -50,7 +50,7 @@ pub fn build(folder: &Utf8Path) -> Result<()> {
 }
 
 /// Whether the engine has an image.
-pub fn is_there(image: &str) -> bool {
+pub fn is_present(image: &str) -> bool {
     let mut command = Command::new("docker");
     let output = command.args(["image", "inspect", image]).output();
     output.is_ok_and(|output| output.status.success())

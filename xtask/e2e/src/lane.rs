@@ -13,9 +13,9 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
 use crate::ledger::{Ledger, sample};
-use crate::remote::{self, Ask, Post};
-use crate::results::{Score, show};
-use crate::service::{Offer, Service, Writer};
+use crate::remote::{self, AgentConfig, AgentRequest};
+use crate::results::{Results, show};
+use crate::service::{LaneSpec, Service, Writer};
 use crate::wait::{self, INTERVAL};
 
 /// A writer with its ledger.
@@ -27,17 +27,17 @@ pub struct Lane {
     /// The key of the lane in its service. The numbers are read back by it.
     pub key: String,
     /// The only address that it uses; `None` if its client knows several and chooses one.
-    pub door: Option<SocketAddr>,
+    pub address: Option<SocketAddr>,
     /// The agent on the host of its client, if the client does not run in this process.
-    pub post: Option<Post>,
+    pub post: Option<AgentConfig>,
     /// The time between two writes.
-    pub pace: Duration,
+    pub interval: Duration,
     ledger: Arc<Mutex<Ledger>>,
-    work: Work,
+    work: WriterState,
 }
 
-enum Work {
-    Resting(Box<Writer>),
+enum WriterState {
+    Idle(Box<Writer>),
     Running {
         stop: watch::Sender<bool>,
         task: JoinHandle<Box<Writer>>,
@@ -49,20 +49,20 @@ enum Work {
 const STEADY: Duration = Duration::from_secs(3);
 
 /// The time limit for one write.
-const PATIENCE: Duration = Duration::from_secs(5);
+const TIMEOUT: Duration = Duration::from_secs(5);
 
 impl Lane {
     /// A lane that is not writing yet. `place` is the index of its service in the list of services.
-    pub fn new(offer: Offer, place: usize) -> Self {
+    pub fn new(offer: LaneSpec, place: usize) -> Self {
         Self {
             title: offer.title,
             service: place,
             key: offer.key,
-            door: offer.door,
+            address: offer.address,
             post: None,
-            pace: offer.writer.pace(),
+            interval: offer.writer.interval(),
             ledger: Arc::default(),
-            work: Work::Resting(Box::new(offer.writer)),
+            work: WriterState::Idle(Box::new(offer.writer)),
         }
     }
 
@@ -70,7 +70,7 @@ impl Lane {
     /// what a small cluster has to do.
     #[must_use]
     pub fn unhurried(mut self) -> Self {
-        self.pace *= 4;
+        self.interval *= 4;
         self
     }
 
@@ -85,7 +85,7 @@ impl Lane {
     }
 
     /// Fails with the last error of its client if the ledger does not have the expected answer.
-    pub fn must(&self, have_answer: impl Fn(&Ledger) -> bool) -> Result<()> {
+    pub fn expect(&self, have_answer: impl Fn(&Ledger) -> bool) -> Result<()> {
         let ledger = self.ledger();
         let (title, last) = (&self.title, ledger.last_error().unwrap_or("none"));
         ensure!(
@@ -114,7 +114,9 @@ impl Lane {
     async fn found(&self, service: &Service) -> Result<Vec<u64>> {
         let (place, key, last) = (self.service, self.key.clone(), self.ledger().attempts());
         match &self.post {
-            Some(post) => remote::ask(post, &Ask::ReadBack { place, key, last }).await,
+            Some(post) => {
+                remote::request_once(post, &AgentRequest::ReadBack { place, key, last }).await
+            }
             None => service.read_back(&key, last).await,
         }
     }
@@ -139,29 +141,34 @@ impl Lane {
 
     /// Starts to write one number after the other.
     pub fn start(&mut self) {
-        self.work = match std::mem::replace(&mut self.work, Work::Lost) {
-            Work::Resting(writer) => {
+        self.work = match std::mem::replace(&mut self.work, WriterState::Lost) {
+            WriterState::Idle(writer) => {
                 let (stop, stopped) = watch::channel(false);
-                Work::Running {
+                WriterState::Running {
                     stop,
-                    task: tokio::spawn(write(writer, self.pace, Arc::clone(&self.ledger), stopped)),
+                    task: tokio::spawn(write(
+                        writer,
+                        self.interval,
+                        Arc::clone(&self.ledger),
+                        stopped,
+                    )),
                 }
             }
-            running @ (Work::Running { .. } | Work::Lost) => running,
+            running @ (WriterState::Running { .. } | WriterState::Lost) => running,
         };
     }
 
     /// Stops after the current write. Fails when the writer's task panicked.
     pub async fn stop(&mut self) -> Result<()> {
-        self.work = match std::mem::replace(&mut self.work, Work::Lost) {
-            Work::Running { stop, task } => {
+        self.work = match std::mem::replace(&mut self.work, WriterState::Lost) {
+            WriterState::Running { stop, task } => {
                 stop.send_replace(true);
-                Work::Resting(
+                WriterState::Idle(
                     task.await
                         .with_context(|| format!("the client for {} crashed", self.title))?,
                 )
             }
-            resting @ (Work::Resting(_) | Work::Lost) => resting,
+            resting @ (WriterState::Idle(_) | WriterState::Lost) => resting,
         };
         Ok(())
     }
@@ -176,12 +183,12 @@ async fn write(
     while !*stopped.borrow() {
         let id = lock(&ledger).next();
         let started = Instant::now();
-        let answer = tokio::time::timeout(PATIENCE, writer.write(id)).await;
+        let answer = tokio::time::timeout(TIMEOUT, writer.write(id)).await;
         match answer {
             Ok(Ok(answer)) => lock(&ledger).answered(id, started, answer),
             Ok(Err(error)) => lock(&ledger).failed(started, format!("{error:#}")),
             Err(_) => {
-                let why = format!("no answer within {} s", PATIENCE.as_secs());
+                let why = format!("no answer within {} s", TIMEOUT.as_secs());
                 lock(&ledger).failed(started, why);
             }
         }
@@ -203,7 +210,7 @@ pub async fn start(lanes: &mut [Lane], before: &str, bound: Duration) -> Result<
 /// Whether each client got an answer since `since` that is as good as the best one before.
 pub fn recovered(lanes: &[Lane], since: Instant) -> Result<()> {
     let mut lanes = lanes.iter();
-    lanes.try_for_each(|lane| lane.must(|ledger| ledger.recovered_since(since)))
+    lanes.try_for_each(|lane| lane.expect(|ledger| ledger.recovered_since(since)))
 }
 
 /// Checks that after `since` every client gets acknowledgements again.
@@ -211,7 +218,7 @@ pub async fn recover(
     lanes: &[Lane],
     since: Instant,
     bound: Duration,
-    score: &mut Score,
+    score: &mut Results,
     fault: &str,
 ) {
     let what = "every client gets acknowledgements again";
@@ -251,11 +258,11 @@ pub async fn read_back(
     lanes: &[Lane],
     services: &[Service],
     bound: Duration,
-    score: &mut Score,
+    score: &mut Results,
     when: &str,
 ) {
     let keeping = services.iter().enumerate();
-    for (place, service) in keeping.filter(|(_, service)| service.keeps()) {
+    for (place, service) in keeping.filter(|(_, service)| service.is_durable()) {
         let (mut acknowledged, mut faults) = (0, Vec::new());
         for lane in lanes.iter().filter(|lane| lane.service == place) {
             let what = format!("reading back {}", lane.title);

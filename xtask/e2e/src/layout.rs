@@ -66,7 +66,7 @@ impl Layout {
     }
 
     /// The service that is reached at an address of this machine.
-    pub fn door(&self, address: SocketAddr) -> Option<&str> {
+    pub fn service_at(&self, address: SocketAddr) -> Option<&str> {
         let mut services = self.services();
         let (name, _) = services.find(|(_, service)| service.answers_at(address))?;
         Some(name)
@@ -87,10 +87,10 @@ mod tests {
     #[test]
     fn an_address_leads_to_who_publishes_it_or_has_it_as_its_own() {
         let layout = Layout::parse(CONFIG, &BTreeMap::new()).unwrap();
-        let door = |address: &str| layout.door(address.parse().unwrap());
-        assert_eq!(door("127.0.0.1:8443"), Some("edge-1"));
-        assert_eq!(door("10.0.1.31:7001"), Some("redis-1"));
-        assert_eq!(door("127.0.0.1:443"), None);
+        let entry_point = |address: &str| layout.service_at(address.parse().unwrap());
+        assert_eq!(entry_point("127.0.0.1:8443"), Some("edge-1"));
+        assert_eq!(entry_point("10.0.1.31:7001"), Some("redis-1"));
+        assert_eq!(entry_point("127.0.0.1:443"), None);
     }
 
     #[test]

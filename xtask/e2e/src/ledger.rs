@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 /// The answer of a service to a write.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Answer {
+pub enum WriteResult {
     /// The write survives the loss of any one member.
     Acknowledged,
     /// The write was accepted, but no replica has confirmed it, so it may be lost.
@@ -22,7 +22,7 @@ pub enum Answer {
 pub struct Ledger {
     attempts: u64,
     acknowledged: BTreeSet<u64>,
-    answers: Vec<Answered>,
+    answers: Vec<WriteRecord>,
     /// The start time of each write without an answer, with the error.
     failures: Vec<(Instant, String)>,
     /// The newest audit.
@@ -30,10 +30,10 @@ pub struct Ledger {
 }
 
 #[derive(Debug)]
-struct Answered {
+struct WriteRecord {
     started: Instant,
     ended: Instant,
-    answer: Answer,
+    answer: WriteResult,
 }
 
 /// The result of reading back.
@@ -68,13 +68,13 @@ impl Ledger {
     }
 
     /// Records that write `id`, started at `started`, has just been answered.
-    pub fn answered(&mut self, id: u64, started: Instant, answer: Answer) {
-        self.answers.push(Answered {
+    pub fn answered(&mut self, id: u64, started: Instant, answer: WriteResult) {
+        self.answers.push(WriteRecord {
             started,
             ended: Instant::now(),
             answer,
         });
-        if answer == Answer::Acknowledged {
+        if answer == WriteResult::Acknowledged {
             self.acknowledged.insert(id);
         }
     }
@@ -111,7 +111,7 @@ impl Ledger {
             .iter()
             .rev()
             .take_while(|entry| entry.started > since)
-            .any(|entry| entry.answer == Answer::Acknowledged || !promises)
+            .any(|entry| entry.answer == WriteResult::Acknowledged || !promises)
     }
 
     /// The longest time without an answer between `from` and `to`.
@@ -155,12 +155,12 @@ impl Ledger {
 
 /// The first few of `numbers`, for a message.
 pub(crate) fn sample(numbers: &[u64]) -> String {
-    let shown: Vec<_> = numbers.iter().take(10).map(u64::to_string).collect();
-    let more = match numbers.len() > shown.len() {
+    let visible: Vec<_> = numbers.iter().take(10).map(u64::to_string).collect();
+    let more = match numbers.len() > visible.len() {
         true => ", …",
         false => "",
     };
-    format!("{}{more}", shown.join(", "))
+    format!("{}{more}", visible.join(", "))
 }
 
 #[cfg(test)]
@@ -175,9 +175,9 @@ mod tests {
         }
         let now = Instant::now();
         for id in [1, 2, 4] {
-            ledger.answered(id, now, Answer::Acknowledged);
+            ledger.answered(id, now, WriteResult::Acknowledged);
         }
-        ledger.answered(3, now, Answer::Unconfirmed);
+        ledger.answered(3, now, WriteResult::Unconfirmed);
         ledger.failed(now, String::from("connection refused"));
         ledger
     }
@@ -216,10 +216,10 @@ mod tests {
         let (mut ledger, zero) = (Ledger::default(), Instant::now());
         for at in milliseconds {
             let moment = zero + Duration::from_millis(*at);
-            ledger.answers.push(Answered {
+            ledger.answers.push(WriteRecord {
                 started: moment,
                 ended: moment,
-                answer: Answer::Unconfirmed,
+                answer: WriteResult::Unconfirmed,
             });
         }
         (ledger, zero)

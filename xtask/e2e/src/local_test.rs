@@ -26,7 +26,7 @@ use lurus_spec::targets::local::Local;
 use self::round::{Round, Rounds};
 use crate::arguments::rest;
 use crate::cache::Cache;
-use crate::compose::{Engine, LeftOut, Project, Volumes};
+use crate::compose::{Docker, Project, SkippedService, Volumes};
 use crate::contract::Clients;
 use crate::env_file::EnvFile;
 use crate::files::read;
@@ -35,10 +35,10 @@ use crate::interrupt::interruptible;
 use crate::lane::{self, Lane};
 use crate::lock::Lock;
 use crate::log_store::LogStore;
-use crate::monitoring::Watch;
-use crate::results::Score;
-use crate::service::{self, Hazard, Service};
-use crate::tls::Trust;
+use crate::monitoring::Monitoring;
+use crate::results::Results;
+use crate::service::{self, FailureMode, Service};
+use crate::tls::ClusterCa;
 use crate::wait::{self, INTERVAL};
 
 /// Starts a new local cluster, kills its members one at a time under load, and checks that no acknowledged write is lost.
@@ -70,7 +70,7 @@ pub struct Options {
     #[arg(long, value_name = "HOST/PATH")]
     pub upgrade: Vec<String>,
     #[command(flatten)]
-    bounds: Bounds,
+    bounds: Limits,
     /// Keep the project running at the end, for inspection
     #[arg(long)]
     pub keep: bool,
@@ -78,7 +78,7 @@ pub struct Options {
 
 // The time limits of a run. The comments of the fields are the help of the command line.
 #[derive(Clone, Copy, clap::Args)]
-pub struct Bounds {
+pub struct Limits {
     /// Time limit until every service is ready
     #[arg(long = "bound-up", value_name = "SECONDS", default_value = "300")]
     #[arg(value_parser = seconds)]
@@ -115,7 +115,7 @@ fn seconds(text: &str) -> Result<Duration, ParseIntError> {
 }
 
 /// The name under which the clients of this machine store their writes.
-const OWN: &str = "e2e";
+const CLIENT_NAME: &str = "e2e";
 
 /// Runs the test and prints the result. It fails only when the run cannot start. Later errors are reported as failed checks.
 pub(crate) async fn run(files: &Files, compiled: &Compiled, arguments: &Arguments) -> Result<bool> {
@@ -130,16 +130,16 @@ pub(crate) async fn run(files: &Files, compiled: &Compiled, arguments: &Argument
         let _ = directory.keep();
     }
     let project = format!("lurus-e2e-{}", compiled.name);
-    let mut drill = Drill::open(compiled.known_as(), project, folder.as_ref(), options).await?;
+    let mut drill = LocalTest::open(compiled.known_as(), project, folder.as_ref(), options).await?;
     let outcome = interruptible(drill.test()).await;
     drill.conclude(outcome).await
 }
 
 /// A run, and what it tests.
-pub struct Drill {
+pub struct LocalTest {
     options: Options,
     /// No other run uses the engine.
-    _alone: Lock,
+    _lock: Lock,
     project: Project,
     /// The folder of the contract.
     directory: PathBuf,
@@ -148,16 +148,16 @@ pub struct Drill {
     caches: Vec<Cache>,
     clients: Clients,
     /// Set when it is known which services are left out.
-    watch: Option<Watch>,
+    watch: Option<Monitoring>,
     secrets: EnvFile,
     /// Services without metrics, which the test does not check.
     unseen: BTreeSet<String>,
-    pub bounds: Bounds,
+    pub bounds: Limits,
     pub lanes: Vec<Lane>,
-    pub score: Score,
+    pub score: Results,
 }
 
-impl Drill {
+impl LocalTest {
     /// Opens the project `name` of the files in `folder`, where its secrets and its connection data are too.
     pub async fn open(
         cluster: &str,
@@ -169,20 +169,20 @@ impl Drill {
         let contract = contract.unwrap_or_else(|| folder.join("clients.json"));
         let clients = Clients::parse(&read(&contract)?, cluster)?;
         if !options.only_up {
-            clients.must_name_something()?;
+            clients.ensure_not_empty()?;
         }
         let directory = contract.parent().unwrap_or(Path::new("")).to_owned();
         let env_file = folder.join(".env");
         let secrets = EnvFile::parse(&read(&env_file)?)?;
-        let alone = Lock::take(&Engine::here().identity().await?)?;
+        let alone = Lock::take(&Docker::local().identity().await?)?;
         let mut files = vec![folder.join("docker-compose.distributed.yml")];
         files.extend(options.compose.iter().cloned());
         let groups = &clients.groups;
         let mut project = Project::open_beside_others(name, files, env_file, groups).await?;
         if !options.only_up {
-            project.check_when_asked()?;
+            project.check_on_demand()?;
         }
-        let trust = Trust::new(&directory);
+        let trust = ClusterCa::new(&directory);
         let stores = clients.clickhouse.iter();
         let stores = stores.map(|entry| LogStore::new(entry, &secrets, &trust));
         let caches = clients.redis.iter().map(|entry| {
@@ -195,9 +195,9 @@ impl Drill {
             })
         });
         Ok(Self {
-            _alone: alone,
+            _lock: alone,
             project,
-            services: service::services(&clients, &secrets, &directory, OWN)?,
+            services: service::services(&clients, &secrets, &directory, CLIENT_NAME)?,
             directory,
             logs: stores.collect::<Result<_>>()?,
             caches: caches.collect::<Result<_>>()?,
@@ -207,7 +207,7 @@ impl Drill {
             clients,
             bounds: options.bounds,
             lanes: Vec::new(),
-            score: Score::default(),
+            score: Results::default(),
             options,
         })
     }
@@ -227,7 +227,7 @@ impl Drill {
     /// Starts the cluster, and uses every service once.
     pub async fn begin(&mut self) -> Result<()> {
         self.find_images().await?;
-        self.come_up("first start", Volumes::Delete).await?;
+        self.start_cluster("first start", Volumes::Delete).await?;
         self.use_once().await;
         Ok(())
     }
@@ -235,7 +235,7 @@ impl Drill {
     /// Leaves out the services whose images are not available.
     async fn find_images(&mut self) -> Result<()> {
         eprintln!("checking images");
-        for LeftOut { service, image } in self.project.leave_out_what_cannot_be_had().await? {
+        for SkippedService { service, image } in self.project.skip_unavailable_images().await? {
             let why = format!("image {image} is not available");
             self.score.leave_out(&service, &why);
         }
@@ -274,18 +274,22 @@ impl Drill {
             let steps = service.neighbours().await;
             self.score.check_all(service.component(), steps);
         }
-        self.open_lanes(Hazard::Killed).await?;
+        self.open_lanes(FailureMode::Killed).await?;
         let has = |service: &str| self.project.has(service);
-        self.watch = Watch::new(&self.clients, &self.secrets, has, self.project.left_out());
+        self.watch = Monitoring::new(&self.clients, &self.secrets, has, self.project.left_out());
         self.listed().await;
-        let standing = self.alarms().await?;
-        let Rounds { way, members } = self.rounds();
-        self.meanwhile(standing, &way).await?;
+        let standing = self.trigger_alerts().await?;
+        let Rounds {
+            request_path,
+            members,
+        } = self.rounds();
+        self.meanwhile(standing, &request_path).await?;
         for round in &members {
             self.lose(round).await?;
         }
 
-        self.come_up("start after stop", Volumes::Keep).await?;
+        self.start_cluster("start after stop", Volumes::Keep)
+            .await?;
         self.read_back("after a restart").await;
         for store in &self.logs {
             let outcome = store.read_back(|service| self.project.has(service)).await;
@@ -299,17 +303,28 @@ impl Drill {
     /// The rounds of the run. The lanes tell which groups clients connect to.
     fn rounds(&self) -> Rounds {
         let layout = self.project.layout();
-        let doors = self.lanes.iter().filter_map(|lane| self.door(lane));
-        let doors = doors.map(|service| layout.group(service).to_owned());
-        let doors: BTreeSet<String> = doors.collect();
-        round::rounds(&self.services, &self.project, &self.clients.flows, &doors)
+        let entry_points = self
+            .lanes
+            .iter()
+            .filter_map(|lane| self.entry_service(lane));
+        let entry_points = entry_points.map(|service| layout.group(service).to_owned());
+        let entry_points: BTreeSet<String> = entry_points.collect();
+        round::rounds(
+            &self.services,
+            &self.project,
+            &self.clients.flows,
+            &entry_points,
+        )
     }
 
     /// Runs the rounds whose title contains one of the texts.
     async fn lose_some(&mut self, texts: &[String]) -> Result<()> {
-        self.open_lanes(Hazard::Killed).await?;
-        let Rounds { way, members } = self.rounds();
-        let (all, mut lost) = (way.iter().chain(&members), 0);
+        self.open_lanes(FailureMode::Killed).await?;
+        let Rounds {
+            request_path,
+            members,
+        } = self.rounds();
+        let (all, mut lost) = (request_path.iter().chain(&members), 0);
         let titles: Vec<String> = all.clone().map(Round::title).collect();
         for (round, title) in all.zip(&titles) {
             if texts.iter().any(|text| title.contains(text)) {
@@ -327,23 +342,23 @@ impl Drill {
     }
 
     /// Stops the project, starts it, and waits until every service is ready and every member has joined.
-    async fn come_up(&mut self, title: &str, volumes: Volumes) -> Result<()> {
+    async fn start_cluster(&mut self, title: &str, volumes: Volumes) -> Result<()> {
         eprintln!("{title}");
         self.project.down(volumes).await?;
         let (start, bound) = (Instant::now(), self.bounds.up);
         self.project.up(bound).await?;
         let event = "every service is ready";
-        self.score.happened(title, event, start, bound);
+        self.score.record_event(title, event, start, bound);
         let left = bound.saturating_sub(start.elapsed());
-        self.wait_whole(left).await?;
+        self.wait_healthy(left).await?;
         let event = "every member has joined and is up to date";
-        self.score.happened(title, event, start, bound);
+        self.score.record_event(title, event, start, bound);
         self.score.check("", title, Ok(()));
         Ok(())
     }
 
     /// Opens the clients that write to every service.
-    pub async fn open_lanes(&mut self, hazard: Hazard) -> Result<()> {
+    pub async fn open_lanes(&mut self, hazard: FailureMode) -> Result<()> {
         for (place, service) in self.services.iter().enumerate() {
             let offers = service.lanes(hazard).await;
             let offers =
@@ -355,8 +370,8 @@ impl Drill {
     }
 
     /// The service that the client of a lane connects to.
-    fn door(&self, lane: &Lane) -> Option<&str> {
-        self.project.layout().door(lane.door?)
+    fn entry_service(&self, lane: &Lane) -> Option<&str> {
+        self.project.layout().service_at(lane.address?)
     }
 
     /// Reads back every write that was acknowledged so far.
@@ -366,18 +381,18 @@ impl Drill {
     }
 
     /// Waits until every member of every service has joined and is up to date.
-    pub async fn wait_whole(&mut self, bound: Duration) -> Result<()> {
+    pub async fn wait_healthy(&mut self, bound: Duration) -> Result<()> {
         let start = Instant::now();
         for service in &self.services {
             let component = service.component();
             let what = format!("{component}: every member has joined and is up to date");
             let left = bound.saturating_sub(start.elapsed());
-            let whole = async || service.whole(&self.project).await;
-            let whole = wait::until(&what, left, INTERVAL, whole).await;
-            if whole.is_err() {
+            let is_healthy = async || service.check_healthy(&self.project).await;
+            let is_healthy = wait::until(&what, left, INTERVAL, is_healthy).await;
+            if is_healthy.is_err() {
                 self.score.suspects.insert(component.to_owned());
             }
-            whole?;
+            is_healthy?;
         }
         Ok(())
     }

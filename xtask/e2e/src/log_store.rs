@@ -6,16 +6,16 @@ use anyhow::{Result, bail, ensure};
 
 use crate::contract::{self, AddressedMember};
 use crate::env_file::EnvFile;
-use crate::http::{Answer, Client};
+use crate::http::{Client, FullResponse};
 use crate::service::CheckResult;
-use crate::tls::Trust;
+use crate::tls::ClusterCa;
 
 /// A log store with its users.
 pub struct LogStore {
     pub entry: contract::ClickHouse,
     writer: User,
     reader: User,
-    trust: Trust,
+    trust: ClusterCa,
 }
 
 struct User {
@@ -36,7 +36,7 @@ const UNKNOWN: &[&str] = &["192", "516"];
 const LINE: &str = "lurus-e2e";
 
 impl LogStore {
-    pub fn new(entry: &contract::ClickHouse, secrets: &EnvFile, trust: &Trust) -> Result<Self> {
+    pub fn new(entry: &contract::ClickHouse, secrets: &EnvFile, trust: &ClusterCa) -> Result<Self> {
         let user = |user: &contract::User| -> Result<User> {
             Ok(User {
                 name: user.user.clone(),
@@ -64,7 +64,7 @@ impl LogStore {
                 Err(why) => return vec![(title("a client connects".to_owned()), Err(why))],
             };
             let what = format!("{reads} reads a line that {writes} wrote");
-            steps.push((title(what), self.written(&at, service).await));
+            steps.push((title(what), self.check_written(&at, service).await));
             let what = format!("{reads} may not write");
             let outcome = refused(&at, Some(reader), &self.insert(service), READ_ONLY).await;
             steps.push((title(what), outcome));
@@ -93,10 +93,10 @@ impl LogStore {
         members.filter(move |member| has(&member.service))
     }
 
-    async fn written(&self, at: &Client, service: &str) -> Result<()> {
+    async fn check_written(&self, at: &Client, service: &str) -> Result<()> {
         let insert = self.insert(service);
         let answer = asked(at, Some(&self.writer), &insert).await?;
-        ensure!(answer.status == 200, "the write: {}", told(&answer));
+        ensure!(answer.status == 200, "the write: {}", describe(&answer));
         self.read(at, service).await
     }
 
@@ -105,7 +105,7 @@ impl LogStore {
         let contract::ClickHouse { table, text, .. } = &self.entry;
         let select = format!("SELECT count() FROM {table} WHERE {text} = '{LINE} {service}'");
         let answer = asked(at, Some(&self.reader), &select).await?;
-        ensure!(answer.status == 200, "the read: {}", told(&answer));
+        ensure!(answer.status == 200, "the read: {}", describe(&answer));
         match answer.text.trim() {
             "1" => Ok(()),
             lines => bail!("{lines} lines are found, but 1 was written"),
@@ -128,13 +128,13 @@ async fn refused(at: &Client, user: Option<&User>, query: &str, codes: &[&str]) 
     ensure!(
         code.is_some_and(|code| codes.contains(&code)),
         "the query was refused for another reason: {}",
-        told(&answer)
+        describe(&answer)
     );
     Ok(())
 }
 
 /// Sends a query as a user. The password is in a header, so the address does not contain it.
-async fn asked(at: &Client, user: Option<&User>, query: &str) -> Result<Answer> {
+async fn asked(at: &Client, user: Option<&User>, query: &str) -> Result<FullResponse> {
     let headers: Vec<(&str, &str)> = match user {
         Some(User { name, password }) => {
             vec![("X-ClickHouse-User", name), ("X-ClickHouse-Key", password)]
@@ -144,6 +144,6 @@ async fn asked(at: &Client, user: Option<&User>, query: &str) -> Result<Answer> 
     at.post("/", &headers, query.to_owned()).await
 }
 
-fn told(answer: &Answer) -> String {
+fn describe(answer: &FullResponse) -> String {
     format!("{} {}", answer.status, answer.beginning().trim())
 }

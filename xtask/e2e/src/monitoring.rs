@@ -18,14 +18,14 @@ use crate::http::Client;
 
 /// Every Prometheus and every member of Alertmanager. Each is queried separately, because the test also checks which of them has
 /// the information.
-pub(crate) struct Watch {
-    collectors: Vec<Asked>,
-    told: Vec<Asked>,
+pub(crate) struct Monitoring {
+    collectors: Vec<MonitoredServer>,
+    told: Vec<MonitoredServer>,
     /// Services that are not started. Alerts about them are ignored.
     left_out: BTreeSet<String>,
 }
 
-struct Asked {
+struct MonitoredServer {
     service: String,
     client: Client,
 }
@@ -96,11 +96,11 @@ struct Alert {
 
 /// The outer object of every answer of Prometheus.
 #[derive(Deserialize)]
-struct Wrapped<T> {
+struct ApiResponse<T> {
     data: T,
 }
 
-impl Watch {
+impl Monitoring {
     /// The started members of the contract; `None` without Prometheus or Alertmanager.
     pub(crate) fn new(
         clients: &Clients,
@@ -108,7 +108,7 @@ impl Watch {
         has: impl Fn(&str) -> bool,
         left_out: &BTreeSet<String>,
     ) -> Option<Self> {
-        let asked = |entries: &[Web]| -> Vec<Asked> {
+        let asked = |entries: &[Web]| -> Vec<MonitoredServer> {
             let members = entries.iter().flat_map(|entry| {
                 let user = entry.user_env.as_ref();
                 let user = user.and_then(|name| secrets.get(name).ok());
@@ -116,9 +116,9 @@ impl Watch {
             });
             members
                 .filter(|(member, _)| has(&member.service))
-                .map(|(member, user)| Asked {
+                .map(|(member, user)| MonitoredServer {
                     service: member.service.clone(),
-                    client: Client::plain(member.address.socket()).with_user(user),
+                    client: Client::plaintext(member.address.socket()).with_user(user),
                 })
                 .collect()
         };
@@ -132,10 +132,10 @@ impl Watch {
 
     /// The number of instances that all Prometheus servers see together. Fails if one does not see all its targets, except those
     /// that are `is_away`.
-    pub(crate) async fn seen(&self, is_away: impl Fn(&str) -> bool) -> Result<usize> {
+    pub(crate) async fn count_targets(&self, is_away: impl Fn(&str) -> bool) -> Result<usize> {
         let mut seen = 0;
-        for Asked { service, client } in &self.collectors {
-            let targets: Wrapped<Targets> = client.json(TARGETS).await?;
+        for MonitoredServer { service, client } in &self.collectors {
+            let targets: ApiResponse<Targets> = client.json(TARGETS).await?;
             ensure!(
                 !targets.data.active_targets.is_empty(),
                 "{service} has no targets"
@@ -201,7 +201,7 @@ impl Watch {
     /// The names of the alerts that any member of Alertmanager has.
     pub(crate) async fn active(&self) -> Result<BTreeSet<String>> {
         let mut names = BTreeSet::new();
-        for Asked { client, .. } in &self.told {
+        for MonitoredServer { client, .. } in &self.told {
             let alerts: Vec<Alert> = client.json("/api/v2/alerts?active=true").await?;
             names.extend(
                 alerts
@@ -223,8 +223,8 @@ impl Watch {
     /// Every rule, with the name of the Prometheus that evaluates it.
     async fn every_rule(&self) -> Result<Vec<(&str, Rule)>> {
         let mut found = Vec::new();
-        for Asked { service, client } in &self.collectors {
-            let rules: Wrapped<Rules> = client.json("/api/v1/rules").await?;
+        for MonitoredServer { service, client } in &self.collectors {
+            let rules: ApiResponse<Rules> = client.json("/api/v1/rules").await?;
             let rules = rules.data.groups.into_iter().flat_map(|group| group.rules);
             found.extend(rules.map(|rule| (service.as_str(), rule)));
         }
@@ -249,14 +249,14 @@ mod tests {
 
     #[test]
     fn answers_are_read_as_prometheus_gives_them() {
-        let targets: Wrapped<Targets> = serde_json::from_str(
+        let targets: ApiResponse<Targets> = serde_json::from_str(
             r#"{"status": "success", "data": {"activeTargets": [{"discoveredLabels": {}, "labels": {"job": "redis"},
             "scrapePool": "redis", "scrapeUrl": "http://redis-exporter-1:9121/scrape?target=redis-1", "lastError": "",
             "lastScrape": "2026-11-23T02:00:00Z", "health": "up"}], "droppedTargets": []}}"#,
         )
         .unwrap();
         assert_eq!(targets.data.active_targets[0].host(), "redis-exporter-1");
-        let rules: Wrapped<Rules> = serde_json::from_str(
+        let rules: ApiResponse<Rules> = serde_json::from_str(
             r#"{"status": "success", "data": {"groups": [{"name": "redis", "file": "x.yml", "interval": 15, "rules": [
             {"state": "inactive", "name": "RedisClusterDown", "query": "x", "duration": 60, "labels": {}, "annotations": {}, "alerts": [],
              "health": "ok", "evaluationTime": 0.1, "type": "alerting"},
@@ -271,7 +271,7 @@ mod tests {
         };
         assert_eq!((silent.duration, silent.alerts.len()), (Some(60.0), 0));
         assert_eq!((recording.duration, recording.alerts.len()), (None, 0));
-        let watch = |left_out: &[&str]| Watch {
+        let watch = |left_out: &[&str]| Monitoring {
             collectors: Vec::new(),
             told: Vec::new(),
             left_out: left_out.iter().map(|&service| service.to_owned()).collect(),

@@ -74,16 +74,16 @@ mod tests {
 
     /// Starts a script from a command, and stops waiting for the command once the script has opened the pipe `words`. Returns what
     /// came through the pipe until every process of the script had ended.
-    async fn last_words(script: &str) -> String {
+    async fn output_after_abort(script: &str) -> String {
         let folder = tempfile::tempdir().unwrap();
-        let words = folder.path().join("words");
+        let output_file = folder.path().join("words");
         let mut make = std::process::Command::new("mkfifo");
-        assert!(make.arg(&words).status().unwrap().success());
+        assert!(make.arg(&output_file).status().unwrap().success());
         let (opened, opens) = tokio::sync::oneshot::channel();
         let reader = std::thread::spawn(move || {
-            let words = std::fs::File::open(words)?;
+            let output_file = std::fs::File::open(output_file)?;
             let _ = opened.send(());
-            std::io::read_to_string(words)
+            std::io::read_to_string(output_file)
         });
         let mut command = Command::new("sh");
         command
@@ -106,12 +106,12 @@ mod tests {
             true => "",
             false => "tidied up\n",
         };
-        assert_eq!(last_words(script).await, expected);
+        assert_eq!(output_after_abort(script).await, expected);
     }
 
     #[tokio::test]
     async fn a_program_that_ignores_the_request_to_end_is_killed() {
         let script = "trap '' TERM; exec >words; sleep 60; echo went on";
-        assert_eq!(last_words(script).await, "");
+        assert_eq!(output_after_abort(script).await, "");
     }
 }

@@ -24,12 +24,12 @@ use std::time::Duration;
 use anyhow::{Context as _, Result};
 use tokio::process::Command;
 
-use crate::compose::Engine;
+use crate::compose::Docker;
 use crate::process;
 
 /// The program that creates hosts.
 #[derive(Clone, Debug)]
-pub struct Program(pub(super) PathBuf);
+pub struct Provisioner(pub(super) PathBuf);
 
 /// The program of this crate, written beside the running one, so that it is still there when the hosts are kept.
 pub(super) fn built_in() -> Result<PathBuf> {
@@ -47,39 +47,39 @@ const BOUND: Duration = Duration::from_secs(180);
 /// The time limit for a command on a host.
 const COMMAND: Duration = Duration::from_secs(60);
 
-impl Program {
+impl Provisioner {
     /// Creates hosts that can read `share`, each from its name with its addresses.
     pub async fn up(&self, kind: &[&str], share: &Path, hosts: &[String]) -> Result<()> {
         let share = share.to_str().context("the folder's name is not UTF-8")?;
         let hosts: Vec<&str> = hosts.iter().map(String::as_str).collect();
-        let words = [&["up"], kind, &["--share", share], &hosts[..]].concat();
-        self.call(&words).await
+        let args = [&["up"], kind, &["--share", share], &hosts[..]].concat();
+        self.call(&args).await
     }
 
     /// Runs a command on a host and returns its output.
-    pub async fn exec(&self, host: &str, words: &[&str]) -> Result<String> {
-        let called = format!("{} on {host}", words[0]);
-        process::run(&called, self.command(host, words), COMMAND).await
+    pub async fn exec(&self, host: &str, args: &[&str]) -> Result<String> {
+        let called = format!("{} on {host}", args[0]);
+        process::run(&called, self.command(host, args), COMMAND).await
     }
 
     /// Prepares a command on a host.
-    pub fn command(&self, host: &str, words: &[&str]) -> Command {
+    pub fn command(&self, host: &str, args: &[&str]) -> Command {
         let mut command = Command::new(&self.0);
-        command.args(["exec", host]).args(words);
+        command.args(["exec", host]).args(args);
         command
     }
 
     /// The engine of a host.
-    pub fn engine(&self, host: &str) -> Engine {
-        let words = [self.0.to_string_lossy().as_ref(), "exec", host].map(str::to_owned);
-        Engine::through(words)
+    pub fn docker(&self, host: &str) -> Docker {
+        let args = [self.0.to_string_lossy().as_ref(), "exec", host].map(str::to_owned);
+        Docker::through(args)
     }
 
     /// Calls the program with these words.
-    pub async fn call(&self, words: &[&str]) -> Result<()> {
+    pub async fn call(&self, args: &[&str]) -> Result<()> {
         let mut command = Command::new(&self.0);
-        command.args(words);
-        let called = format!("{} {}", self.0.display(), words[0]);
+        command.args(args);
+        let called = format!("{} {}", self.0.display(), args[0]);
         process::run(&called, command, BOUND).await.map(drop)
     }
 }

@@ -11,15 +11,15 @@ use serde_json::Value;
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader, Lines};
 use tokio::process::{Child, ChildStdin, ChildStdout};
 
-use crate::ledger::Answer;
-use crate::provisioner::Program;
+use crate::ledger::WriteResult;
+use crate::provisioner::Provisioner;
 
 /// A request to an agent. `place` is the index of a service in the list of services.
 #[derive(Debug, Serialize, Deserialize)]
-pub enum Ask {
-    /// List its lanes, as [`Listed`].
+pub enum AgentRequest {
+    /// List its lanes, as [`ListedLane`].
     Lanes,
-    /// Write number `id` on a lane once. Returns an [`Answer`].
+    /// Write number `id` on a lane once. Returns an [`WriteResult`].
     Write { place: usize, key: String, id: u64 },
     /// Use a service once. Returns titles, each with its error if it failed.
     Exercise(usize),
@@ -40,7 +40,7 @@ pub enum Ask {
         key: String,
         last: u64,
     },
-    /// Try to connect to each address. Returns [`Door`]s in the same order.
+    /// Try to connect to each address. Returns [`PortState`]s in the same order.
     Knock(Vec<SocketAddr>),
     /// Listen for notifications from now on, and return those since the last request.
     Notifications,
@@ -55,7 +55,7 @@ pub(super) enum Reply {
 
 /// A lane in the list of an agent.
 #[derive(Debug, Serialize, Deserialize)]
-pub struct Listed {
+pub struct ListedLane {
     pub place: usize,
     pub key: String,
     pub title: String,
@@ -64,7 +64,7 @@ pub struct Listed {
 
 /// The result of a connection attempt.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum Door {
+pub(crate) enum PortState {
     /// The connection was accepted.
     Open,
     /// The host refused the connection: no program listens on the port, and the packet filter lets the packet through.
@@ -78,27 +78,27 @@ const REPLY: Duration = Duration::from_secs(60);
 
 /// The information for starting an agent.
 #[derive(Clone, Debug)]
-pub struct Post {
-    pub program: Program,
+pub struct AgentConfig {
+    pub program: Provisioner,
     /// The host that it runs on.
     pub host: String,
     /// The command line on that host.
-    pub words: Vec<String>,
+    pub argv: Vec<String>,
 }
 
 /// A running agent, seen from the driver. It ends when its input is closed.
 pub struct Agent {
     _child: Child,
-    asks: ChildStdin,
+    stdin: ChildStdin,
     replies: Lines<BufReader<ChildStdout>>,
     /// Whether a request was given up before its reply came.
     is_late: bool,
 }
 
 impl Agent {
-    pub fn start(post: &Post) -> Result<Self> {
-        let words: Vec<&str> = post.words.iter().map(String::as_str).collect();
-        let mut command = post.program.command(&post.host, &words);
+    pub fn start(post: &AgentConfig) -> Result<Self> {
+        let args: Vec<&str> = post.argv.iter().map(String::as_str).collect();
+        let mut command = post.program.command(&post.host, &args);
         command
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
@@ -107,26 +107,26 @@ impl Agent {
         let mut child = command
             .spawn()
             .with_context(|| format!("cannot start an agent on {}", post.host))?;
-        let asks = child.stdin.take().context("the agent has no input")?;
+        let stdin = child.stdin.take().context("the agent has no input")?;
         let replies = child.stdout.take().context("the agent has no output")?;
         Ok(Self {
             _child: child,
-            asks,
+            stdin,
             replies: BufReader::new(replies).lines(),
             is_late: false,
         })
     }
 
     /// Sends one request. The outer error means that the agent can no longer be used. The inner one is its answer.
-    pub async fn ask<T: DeserializeOwned>(&mut self, ask: &Ask) -> Result<Result<T>> {
+    pub async fn request<T: DeserializeOwned>(&mut self, ask: &AgentRequest) -> Result<Result<T>> {
         if self.is_late {
             self.replies.next_line().await?;
         }
         self.is_late = true;
         let mut line = serde_json::to_string(ask)?;
         line.push('\n');
-        self.asks.write_all(line.as_bytes()).await?;
-        self.asks.flush().await?;
+        self.stdin.write_all(line.as_bytes()).await?;
+        self.stdin.flush().await?;
         let Ok(reply) = tokio::time::timeout(REPLY, self.replies.next_line()).await else {
             bail!("the agent did not answer within {} s", REPLY.as_secs());
         };
@@ -140,39 +140,42 @@ impl Agent {
 }
 
 /// Starts an agent for one request.
-pub(crate) async fn ask<T: DeserializeOwned>(post: &Post, ask: &Ask) -> Result<T> {
+pub(crate) async fn request_once<T: DeserializeOwned>(
+    post: &AgentConfig,
+    ask: &AgentRequest,
+) -> Result<T> {
     let mut agent = Agent::start(post)?;
     agent
-        .ask(ask)
+        .request(ask)
         .await
         .and_then(|answer| answer)
         .with_context(|| format!("on {}", post.host))
 }
 
 /// A lane on another host.
-pub struct Remote {
-    pub post: Post,
-    pub listed: Listed,
+pub struct RemoteLane {
+    pub post: AgentConfig,
+    pub listed: ListedLane,
     pub agent: Option<Agent>,
 }
 
 /// The pause between two attempts to start an agent on a host that is down.
-const GONE: Duration = Duration::from_secs(1);
+const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
-impl Remote {
-    pub async fn write(&mut self, id: u64) -> Result<Answer> {
+impl RemoteLane {
+    pub async fn write(&mut self, id: u64) -> Result<WriteResult> {
         let (place, key) = (self.listed.place, self.listed.key.clone());
-        let ask = Ask::Write { place, key, id };
+        let ask = AgentRequest::Write { place, key, id };
         // It outlives a write that times out: on a busy machine, a new one would time out while it starts.
         let agent = match &mut self.agent {
             Some(agent) => agent,
             none => none.insert(Agent::start(&self.post)?),
         };
-        match agent.ask(&ask).await {
+        match agent.request(&ask).await {
             Ok(answer) => answer,
             Err(error) => {
                 self.agent = None;
-                tokio::time::sleep(GONE).await;
+                tokio::time::sleep(RETRY_INTERVAL).await;
                 Err(error)
             }
         }

@@ -14,7 +14,7 @@ use crate::table::table;
 
 /// The results so far.
 #[derive(Debug, Default)]
-pub struct Score {
+pub struct Results {
     passed: usize,
     /// The failed checks, in order.
     pub failed: Vec<String>,
@@ -26,7 +26,7 @@ pub struct Score {
     times: Vec<[String; 4]>,
 }
 
-impl Score {
+impl Results {
     /// Records a check of `component`.
     pub fn check(&mut self, component: &str, title: &str, outcome: Result<()>) {
         match outcome {
@@ -70,7 +70,7 @@ impl Score {
     }
 
     /// Records the time from `start` until an event that has just happened, with its limit.
-    pub fn happened(&mut self, step: &str, event: &str, start: Instant, bound: Duration) {
+    pub fn record_event(&mut self, step: &str, event: &str, start: Instant, bound: Duration) {
         self.measure(step, event, start.elapsed(), bound);
     }
 
@@ -152,7 +152,7 @@ mod tests {
 
     #[test]
     fn a_failed_check_is_counted_and_remembered() {
-        let mut score = Score::default();
+        let mut score = Results::default();
         score.check("pg", "rows", Ok(()));
         score.check("nats", "messages", Err(anyhow::anyhow!("2 lost")));
         score.abort(&anyhow::anyhow!("engine gone"));

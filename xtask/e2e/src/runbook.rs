@@ -6,14 +6,14 @@ mod follow;
 
 use lurus_commands::tool::ExpectedOutput;
 use lurus_spec::literal::Name;
-use lurus_spec::plan::{Act, Index, Instruction, Plan, Procedure, ProcedureKind};
+use lurus_spec::plan::{Index, Instruction, MemberAction, Plan, Procedure, ProcedureKind};
 use lurus_spec::targets::Target;
 
 /// A step of a procedure.
 #[derive(Clone, Debug, Default)]
 pub struct RunbookStep {
     /// The description of the step, which is printed.
-    pub says: String,
+    pub description: String,
     /// The commands, one per line.
     pub lines: Vec<Line>,
     /// The expected output, with `…` for omitted parts.
@@ -37,18 +37,18 @@ impl RunbookStep {
     pub fn new(target: &dyn Target, plan: &Plan, step: &Instruction) -> Self {
         let index = Index::of(plan);
         // A person looks at pages, and the command lasts as long.
-        let acts = step.acts.iter();
-        let acts = acts.filter(|(_, act)| !matches!(act, Act::Visit(_)));
+        let acts = step.actions.iter();
+        let acts = acts.filter(|(_, act)| !matches!(act, MemberAction::Visit(_)));
         let lines = acts.filter_map(|(name, act)| {
-            let types = target.command(plan, index.placed(name)?, act)?;
-            let in_foreground = matches!(act, Act::Instead(_));
+            let types = target.command(plan, index.find_member(name)?, act)?;
+            let in_foreground = matches!(act, MemberAction::Instead(_));
             Some(Line {
                 until: step.until.clone().filter(|_| in_foreground),
                 ..Line::new(name, types)
             })
         });
         Self {
-            says: step.says.to_string(),
+            description: step.says.to_string(),
             lines: lines.collect(),
             expect: step.expect.clone(),
             outputs: ExpectedOutput::of(plan),

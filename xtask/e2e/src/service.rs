@@ -18,12 +18,12 @@ use serde::{Deserialize, Serialize};
 use tokio_postgres::Config;
 
 use crate::application;
-use crate::compose::{Inside, Project};
+use crate::compose::{ContainerExec, Project};
 use crate::contract::Clients;
 use crate::env_file::EnvFile;
-use crate::ledger::Answer;
-use crate::remote::Remote;
-use crate::tls::Trust;
+use crate::ledger::WriteResult;
+use crate::remote::RemoteLane;
+use crate::tls::ClusterCa;
 
 /// One component under test.
 pub enum Service {
@@ -41,21 +41,21 @@ pub enum Writer {
     JetStream(jetstream::Writer),
     Https(https::Writer),
     /// A client on another host.
-    Remote(Remote),
+    Remote(RemoteLane),
 }
 
 /// The time between two writes: short compared with the smallest time limit, but long enough that all writes can be read back at
 /// once.
-const PACE: Duration = Duration::from_millis(25);
+const INTERVAL: Duration = Duration::from_millis(25);
 
 /// A lane that a service offers.
-pub struct Offer {
+pub struct LaneSpec {
     /// Its key, which is unique within the service.
     pub key: String,
     /// Its name in messages.
     pub title: String,
     /// The only address that it uses; `None` if its client knows several and chooses one.
-    pub door: Option<SocketAddr>,
+    pub address: Option<SocketAddr>,
     pub writer: Writer,
 }
 
@@ -72,7 +72,7 @@ pub struct Victim {
 
 impl Victim {
     /// A member whose loss leaves no lane without an answer.
-    pub fn unasked(service: &str, role: String) -> Self {
+    pub fn unused_member(service: &str, role: String) -> Self {
         Self {
             service: service.to_owned(),
             role,
@@ -83,7 +83,7 @@ impl Victim {
 
 /// The way in which members go down while clients write.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Hazard {
+pub enum FailureMode {
     /// They are killed, and lose everything that only they have.
     Killed,
     /// They are stopped in order, so they can hand over their data.
@@ -92,7 +92,7 @@ pub enum Hazard {
 
 /// An alert, and how to cause it.
 #[derive(Debug)]
-pub struct Alarm {
+pub struct AlertCase {
     /// Its name.
     pub alert: &'static str,
     pub cause: Cause,
@@ -106,7 +106,7 @@ pub enum Cause {
     /// These services are killed.
     Stopped(Vec<String>),
     /// A command is run inside a service.
-    Said {
+    Command {
         service: String,
         /// The effect of the command, printed after the name of the service.
         does: &'static str,
@@ -119,7 +119,7 @@ impl std::fmt::Display for Cause {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             Self::Stopped(services) => write!(formatter, "{} stopped", services.join(" and ")),
-            Self::Said { service, does, .. } => write!(formatter, "{service} {does}"),
+            Self::Command { service, does, .. } => write!(formatter, "{service} {does}"),
         }
     }
 }
@@ -136,21 +136,21 @@ pub fn services(
     writer: &str,
 ) -> Result<Vec<Service>> {
     let mut services = Vec::new();
-    let trust = Trust::new(directory);
-    let given = application::postgres(directory, secrets)?;
+    let trust = ClusterCa::new(directory);
+    let dsns = application::postgres(directory, secrets)?;
     for entry in &clients.postgres {
         let pools = clients.postgres_pool.iter();
         let pools = pools.filter(|pool| pool.to == entry.component);
         let pool = pools.flat_map(|pool| &pool.members).cloned().collect();
         let own = |config: &Config| config.get_dbname() == Some(&entry.database);
-        let (given, others) = given.iter().cloned().partition(own);
+        let (dsns, others) = dsns.iter().cloned().partition(own);
         services.push(Service::Postgres(postgres::Postgres {
             entry: entry.clone(),
             password: secrets.get(&entry.password_env)?.to_owned(),
             writer: writer.to_owned(),
             trust: trust.clone(),
             pool,
-            given,
+            dsns,
             others,
         }));
     }
@@ -209,7 +209,7 @@ impl Service {
     /// Checks that one client or application cannot disturb others.
     pub async fn neighbours(&self) -> Vec<CheckResult> {
         match self {
-            Self::Postgres(postgres) => postgres.crowd().await.into_iter().collect(),
+            Self::Postgres(postgres) => postgres.check_pool_fairness().await.into_iter().collect(),
             Self::Https(https) => https.neighbours().await,
             Self::RedisCluster(_) | Self::JetStream(_) | Self::Etcd(_) => Vec::new(),
         }
@@ -237,7 +237,7 @@ impl Service {
     }
 
     /// The lanes that write to the service.
-    pub async fn lanes(&self, hazard: Hazard) -> Result<Vec<Offer>> {
+    pub async fn lanes(&self, hazard: FailureMode) -> Result<Vec<LaneSpec>> {
         match self {
             Self::Postgres(service) => Ok(service.lanes(hazard)),
             Self::RedisCluster(service) => service.lanes().await,
@@ -248,7 +248,7 @@ impl Service {
     }
 
     /// The member whose loss currently has the largest effect, if members have roles.
-    pub async fn leader(&self, inside: &impl Inside) -> Result<Option<Victim>> {
+    pub async fn leader(&self, inside: &impl ContainerExec) -> Result<Option<Victim>> {
         match self {
             Self::Postgres(service) => service.leader(inside).await.map(Some),
             Self::RedisCluster(service) => service.leader().await.map(Some),
@@ -269,23 +269,23 @@ impl Service {
     }
 
     /// The alert for a loss in this service, and how to cause it without losing acknowledged writes.
-    pub async fn alarm(&self, project: &Project) -> Result<Option<Alarm>> {
+    pub async fn alert_case(&self, project: &Project) -> Result<Option<AlertCase>> {
         match self {
-            Self::Postgres(service) => service.alarm(project).await,
-            Self::RedisCluster(service) => service.alarm().await,
-            Self::JetStream(service) => service.alarm().await,
+            Self::Postgres(service) => service.alert_case(project).await,
+            Self::RedisCluster(service) => service.alert_case().await,
+            Self::JetStream(service) => service.alert_case().await,
             Self::Etcd(_) => Ok(None),
-            Self::Https(service) => Ok(service.alarm(project.layout())),
+            Self::Https(service) => Ok(service.alert_case(project.layout())),
         }
     }
 
     /// Whether every member has joined and is up to date. The error says what is missing.
-    pub async fn whole(&self, inside: &impl Inside) -> Result<()> {
+    pub async fn check_healthy(&self, inside: &impl ContainerExec) -> Result<()> {
         match self {
-            Self::Postgres(service) => service.whole(inside).await,
-            Self::RedisCluster(service) => service.whole().await,
-            Self::JetStream(service) => service.whole().await,
-            Self::Etcd(service) => service.whole(inside).await,
+            Self::Postgres(service) => service.check_healthy(inside).await,
+            Self::RedisCluster(service) => service.check_healthy().await,
+            Self::JetStream(service) => service.check_healthy().await,
+            Self::Etcd(service) => service.check_healthy(inside).await,
             // A service without state only has to be healthy.
             Self::Https(_) => Ok(()),
         }
@@ -303,7 +303,7 @@ impl Service {
 
     /// The service, if its roles belong to certain members: an operator moves them back after a failure, so that the next one
     /// does no more harm.
-    pub fn placed(&self) -> Result<&redis_cluster::RedisCluster> {
+    pub fn with_fixed_roles(&self) -> Result<&redis_cluster::RedisCluster> {
         match self {
             Self::RedisCluster(service) => Ok(service),
             Self::Postgres(_) | Self::JetStream(_) | Self::Etcd(_) | Self::Https(_) => bail!(
@@ -314,7 +314,7 @@ impl Service {
     }
 
     /// Whether its writes can be read back.
-    pub fn keeps(&self) -> bool {
+    pub fn is_durable(&self) -> bool {
         match self {
             Self::Postgres(_) | Self::RedisCluster(_) | Self::JetStream(_) => true,
             Self::Etcd(_) | Self::Https(_) => false,
@@ -325,7 +325,7 @@ impl Service {
 impl Writer {
     /// Writes number `id` once. After an error, or if the future is dropped, it is unknown whether the service accepted the
     /// write. The next write reconnects if necessary.
-    pub async fn write(&mut self, id: u64) -> Result<Answer> {
+    pub async fn write(&mut self, id: u64) -> Result<WriteResult> {
         match self {
             Self::Postgres(writer) => writer.write(id).await,
             Self::RedisCluster(writer) => writer.write(id).await,
@@ -336,10 +336,10 @@ impl Writer {
     }
 
     /// The time between two writes.
-    pub fn pace(&self) -> Duration {
+    pub fn interval(&self) -> Duration {
         match self {
-            Self::Postgres(_) | Self::RedisCluster(_) | Self::JetStream(_) => PACE,
-            Self::Https(_) => https::Writer::PACE,
+            Self::Postgres(_) | Self::RedisCluster(_) | Self::JetStream(_) => INTERVAL,
+            Self::Https(_) => https::Writer::INTERVAL,
             Self::Remote(writer) => writer.listed.pace,
         }
     }

@@ -14,17 +14,17 @@ use tokio_rustls::rustls::ClientConfig;
 
 use crate::contract::Clients;
 use crate::files::sorted;
-use crate::http::{Authority, Client};
+use crate::http::{Client, TrustedCas};
 
 /// The authority of the cluster. It is read for each connection, because it may be replaced.
 #[derive(Clone)]
-pub struct Trust {
+pub struct ClusterCa {
     directory: PathBuf,
     /// Members still speak TLS for a while after a description without it has removed the file.
     last: Arc<Mutex<Option<Vec<u8>>>>,
 }
 
-impl Trust {
+impl ClusterCa {
     pub fn new(directory: &Path) -> Self {
         Self {
             directory: directory.to_owned(),
@@ -51,7 +51,7 @@ impl Trust {
     }
 
     pub(crate) fn config(&self) -> Result<ClientConfig> {
-        Ok(Authority::of(&self.pem()?)?.config())
+        Ok(TrustedCas::of(&self.pem()?)?.config())
     }
 
     /// A client for HTTP. With TLS, the certificate must name the address.
@@ -60,15 +60,15 @@ impl Trust {
             true => Client::secure(
                 address,
                 &address.ip().to_string(),
-                &Authority::of(&self.pem()?)?,
+                &TrustedCas::of(&self.pem()?)?,
             ),
-            false => Ok(Client::plain(address)),
+            false => Ok(Client::plaintext(address)),
         }
     }
 }
 
 /// How a client connects to a store.
-pub(crate) trait Way: Clone + Send + Sync + 'static {
+pub(crate) trait ConnectionMode: Clone + Send + Sync + 'static {
     type Link: Send + 'static;
 
     fn is_tls(&self) -> bool;
@@ -81,30 +81,30 @@ pub(crate) trait Way: Clone + Send + Sync + 'static {
 
 /// The connection of a writer. A contract is ahead of its cluster during a rollout, so it uses TLS if any contract that it has seen
 /// says so and the store serves it, and speaks plain only if one of them says that.
-pub(crate) struct Following<W: Way> {
-    trust: Trust,
-    plain: Option<W>,
+pub(crate) struct AdaptiveConnection<W: ConnectionMode> {
+    trust: ClusterCa,
+    plaintext: Option<W>,
     secure: Option<W>,
     link: Option<W::Link>,
     is_tls: bool,
     /// An attempt with TLS beside the plain connection, so that writes do not wait for it.
     trying: Option<JoinHandle<Result<W::Link>>>,
-    looked: Instant,
+    polled_at: Instant,
 }
 
 /// The time between two looks at the contract.
-const LOOK: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-impl<W: Way> Following<W> {
-    pub(crate) fn new(way: W, trust: &Trust) -> Self {
+impl<W: ConnectionMode> AdaptiveConnection<W> {
+    pub(crate) fn new(transport: W, trust: &ClusterCa) -> Self {
         Self {
             trust: trust.clone(),
-            plain: Some(way.clone()).filter(|way| !way.is_tls()),
-            secure: Some(way).filter(W::is_tls),
+            plaintext: Some(transport.clone()).filter(|transport| !transport.is_tls()),
+            secure: Some(transport).filter(W::is_tls),
             link: None,
             is_tls: false,
             trying: None,
-            looked: Instant::now(),
+            polled_at: Instant::now(),
         }
     }
 
@@ -115,19 +115,19 @@ impl<W: Way> Following<W> {
         {
             (self.link, self.is_tls) = (Some(link), true);
         }
-        if self.looked.elapsed() >= LOOK {
-            self.look();
+        if self.polled_at.elapsed() >= POLL_INTERVAL {
+            self.poll();
         }
         if let Some(link) = self.link.take() {
             return Ok(link);
         }
         // The kind that worked last comes first: the port of the other may be silent.
-        let mut ways = [self.plain.clone(), self.secure.clone()];
-        ways.rotate_left(usize::from(self.is_tls));
+        let mut transports = [self.plaintext.clone(), self.secure.clone()];
+        transports.rotate_left(usize::from(self.is_tls));
         let mut problem = anyhow!("there is no way");
-        for way in ways.into_iter().flatten() {
-            let is_tls = way.is_tls();
-            match way.open().await {
+        for transport in transports.into_iter().flatten() {
+            let is_tls = transport.is_tls();
+            match transport.open().await {
                 Ok(link) => {
                     self.is_tls = is_tls;
                     return Ok(link);
@@ -145,23 +145,29 @@ impl<W: Way> Following<W> {
 
     /// Whether it knows both kinds, so that a new connection may succeed where the old one cannot.
     pub(crate) fn has_choice(&self) -> bool {
-        self.plain.is_some() && self.secure.is_some()
+        self.plaintext.is_some() && self.secure.is_some()
     }
 
-    fn look(&mut self) {
-        self.looked = Instant::now();
-        let known = self.plain.as_ref().or(self.secure.as_ref());
+    fn poll(&mut self) {
+        self.polled_at = Instant::now();
+        let known = self.plaintext.as_ref().or(self.secure.as_ref());
         // The file is missing for a moment while it is generated.
         let text = std::fs::read(self.trust.directory.join("clients.json")).unwrap_or_default();
         let clients = serde_json::from_slice(&text).ok();
-        if let Some(way) = known.zip(clients).and_then(|(way, now)| way.described(now)) {
-            match way.is_tls() {
-                true => self.secure.get_or_insert(way),
-                false => self.plain.get_or_insert(way),
+        if let Some(transport) = known
+            .zip(clients)
+            .and_then(|(transport, now)| transport.described(now))
+        {
+            match transport.is_tls() {
+                true => self.secure.get_or_insert(transport),
+                false => self.plaintext.get_or_insert(transport),
             };
         }
         if !self.is_tls && self.link.is_some() && self.trying.is_none() {
-            self.trying = self.secure.clone().map(|way| tokio::spawn(way.open()));
+            self.trying = self
+                .secure
+                .clone()
+                .map(|transport| tokio::spawn(transport.open()));
         }
     }
 }
@@ -174,9 +180,9 @@ mod tests {
 
     /// Whether it is TLS, and whether the store serves that.
     #[derive(Clone)]
-    struct Door(bool, Arc<AtomicBool>);
+    struct TlsOption(bool, Arc<AtomicBool>);
 
-    impl Way for Door {
+    impl ConnectionMode for TlsOption {
         type Link = bool;
 
         fn is_tls(&self) -> bool {
@@ -196,16 +202,19 @@ mod tests {
     #[tokio::test]
     async fn a_writer_follows_its_store_and_never_speaks_plain_unasked() {
         let folder = tempfile::tempdir().unwrap();
-        let (trust, served) = (Trust::new(folder.path()), Arc::new(AtomicBool::new(false)));
-        let [mut plain, mut secure] =
-            [false, true].map(|tls| Following::new(Door(tls, Arc::clone(&served)), &trust));
+        let (trust, served) = (
+            ClusterCa::new(folder.path()),
+            Arc::new(AtomicBool::new(false)),
+        );
+        let [mut plain, mut secure] = [false, true]
+            .map(|tls| AdaptiveConnection::new(TlsOption(tls, Arc::clone(&served)), &trust));
         assert!(secure.take().await.is_err());
         let contract = r#"{"cluster": "a", "redis": [{"component": "b", "address": "127.0.0.1:1", "password_env": "C", "tls": true}]}"#;
         std::fs::write(folder.path().join("clients.json"), contract).unwrap();
         plain.keep(false);
         for serves in [false, true] {
             served.store(serves, Relaxed);
-            plain.look();
+            plain.poll();
             tokio::task::yield_now().await;
             assert_eq!(plain.take().await.unwrap(), serves);
             plain.keep(serves);

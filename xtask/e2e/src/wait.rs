@@ -10,7 +10,7 @@ use anyhow::{Result, anyhow, bail};
 pub const INTERVAL: Duration = Duration::from_millis(500);
 
 /// How long a wait goes on before it says what it waits for.
-const SILENT: Duration = Duration::from_secs(20);
+const LOG_AFTER: Duration = Duration::from_secs(20);
 
 /// Calls `probe` every `interval` until it succeeds. Fails after `bound`, with `what` and the last error of the probe.
 pub async fn until(
@@ -32,7 +32,7 @@ pub async fn until(
         if start.elapsed() + interval >= bound {
             bail!("{what}: timed out after {} s: {reason:#}", bound.as_secs());
         }
-        if told.elapsed() > SILENT {
+        if told.elapsed() > LOG_AFTER {
             told = Instant::now();
             let reason = format!("{reason:#}");
             eprintln!("  not yet: {what}: {}", reason.lines().next().unwrap_or(""));
@@ -47,16 +47,16 @@ mod tests {
 
     #[tokio::test]
     async fn it_ends_with_the_last_reason() {
-        let mut asked = 0;
+        let mut attempts = 0;
         let probe = async || {
-            asked += 1;
-            Err(anyhow!("asked {asked} times"))
+            attempts += 1;
+            Err(anyhow!("asked {attempts} times"))
         };
         let [bound, interval] = [50, 10].map(Duration::from_millis);
         let error = until("the moon", bound, interval, probe).await.unwrap_err();
         let text = error.to_string();
-        let expected = format!("the moon: timed out after 0 s: asked {asked} times");
-        assert!(text == expected && asked > 1, "{text}");
+        let expected = format!("the moon: timed out after 0 s: asked {attempts} times");
+        assert!(text == expected && attempts > 1, "{text}");
     }
 
     #[tokio::test]

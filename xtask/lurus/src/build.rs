@@ -7,7 +7,7 @@ use std::io::Read as _;
 use std::path::{Path, PathBuf};
 use std::{env, fs, process};
 
-use lurus_inventory::{File, MAX_BYTES, Role};
+use lurus_inventory::{File, FileRole, MAX_BYTES};
 use walkdir::WalkDir;
 
 use crate::checkout::{SPEC, note};
@@ -20,9 +20,9 @@ use crate::checkout::{SPEC, note};
 ///
 /// A mistake in the data fails the build, with its file, line and column.
 pub fn build() {
-    if let Err(mistakes) = compile() {
+    if let Err(errors) = compile() {
         // Cargo repeats all output of a build script that fails, so a `cargo::error` line would show each mistake again.
-        eprint!("{mistakes}");
+        eprint!("{errors}");
         process::exit(1);
     }
     // Cargo watches every file in the folder and below, and notices new ones. It always runs a failed script again.
@@ -64,12 +64,12 @@ fn files(folder: &Path) -> Result<Vec<File>, Box<dyn Error>> {
         }
         let path = path_of(entry.path())?;
         match lurus_inventory::role(&path) {
-            Role::Data => files.push(read(path)?),
-            Role::PassedOver => files.push(File {
+            FileRole::Data => files.push(read(path)?),
+            FileRole::Ignored => files.push(File {
                 path,
                 bytes: Vec::new(),
             }),
-            Role::Other => {}
+            FileRole::Other => {}
         }
     }
     Ok(files)

@@ -18,11 +18,11 @@ const NOTE: &str = "LURUS_COMPILED_FROM";
 
 /// The line with which the build script hands its note to cargo.
 pub(crate) fn note(root: &Path) -> String {
-    format!("cargo:rustc-env={NOTE}={}", seen(root))
+    format!("cargo:rustc-env={NOTE}={}", spec_digest(root))
 }
 
 /// The digest of the files in `spec/`, and the folder that has them.
-fn seen(root: &Path) -> String {
+fn spec_digest(root: &Path) -> String {
     let root = root.canonicalize().unwrap_or_else(|_| root.to_owned());
     let mut digest = DefaultHasher::new();
     let files = WalkDir::new(root.join(SPEC)).sort_by_file_name();
@@ -53,7 +53,7 @@ pub fn settle(word: &str) -> Result<(), String> {
     let (Ok(noted), Some(root)) = (std::env::var(NOTE), root) else {
         return Ok(());
     };
-    let now = seen(Path::new(&root));
+    let now = spec_digest(Path::new(&root));
     if noted == now {
         return Ok(());
     }

@@ -73,8 +73,8 @@ struct New {
 fn main() -> ExitCode {
     let done = match CommandLine::parse().command {
         Some(Word::New(new)) => make(&new),
-        Some(Word::OfRepository(words)) => hand_on(&words),
-        None => hand_on(&["help".into()]),
+        Some(Word::OfRepository(words)) => exec_xtask(&words),
+        None => exec_xtask(&["help".into()]),
     };
     match done {
         Ok(()) => ExitCode::SUCCESS,
@@ -98,7 +98,7 @@ fn make(new: &New) -> Result<(), String> {
 }
 
 /// Replaces this process with `cargo xtask` and these arguments.
-fn hand_on(words: &[OsString]) -> Result<(), String> {
+fn exec_xtask(args: &[OsString]) -> Result<(), String> {
     let here = std::env::current_dir().map_err(|error| error.to_string())?;
     let mut folders = here.ancestors();
     if !folders.any(is_repository) {
@@ -110,7 +110,7 @@ fn hand_on(words: &[OsString]) -> Result<(), String> {
         ));
     }
     // `exec` returns only if the program cannot be started.
-    let error = Command::new("cargo").arg("xtask").args(words).exec();
+    let error = Command::new("cargo").arg("xtask").args(args).exec();
     Err(format!("cannot run cargo: {error}"))
 }
 

@@ -5,7 +5,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
 
-use lurus_inventory::WORDS_OF_RUST;
+use lurus_inventory::RUST_KEYWORDS;
 use lurus_literal::Name;
 use tempfile::TempDir;
 
@@ -91,7 +91,7 @@ const TOOLCHAIN: &str = "rust-toolchain.toml";
 const TEMPLATE: &str = "shop";
 
 /// Names of crates that would conflict with a package of the same name.
-const TAKEN: [&str; 7] = [
+const RESERVED_NAMES: [&str; 7] = [
     "alloc",
     "core",
     "lurus",
@@ -109,7 +109,7 @@ pub(crate) fn write(folder: &Path, source: &Source, layout: Layout) -> Result<()
     let folder =
         std::path::absolute(folder).map_err(|error| format!("{}: {error}", folder.display()))?;
     let name = name_of(&folder)?;
-    let there = there(&folder, &name);
+    let there = existing_files(&folder, &name);
     if !there.is_empty() {
         return Err(format!(
             "{} has {} already, and nothing is overwritten: choose another folder, or move these files away",
@@ -119,12 +119,12 @@ pub(crate) fn write(folder: &Path, source: &Source, layout: Layout) -> Result<()
     }
     let existed = folder.exists();
     fs::create_dir_all(&folder).map_err(|error| format!("{}: {error}", folder.display()))?;
-    let written = fill(&folder, &name, source, layout);
-    if written.is_err() && !existed {
+    let write_result = fill(&folder, &name, source, layout);
+    if write_result.is_err() && !existed {
         // Removes only the folder that it created, and only if it is empty.
         let _ = fs::remove_dir(&folder);
     }
-    written?;
+    write_result?;
     println!(
         "{name} is a repository with two clusters, {name} and {name}-staging.\n\n  cd {}\n  cargo xtask gen && cargo test\n\nREADME.md describes the next steps.",
         folder.display()
@@ -175,7 +175,7 @@ fn name_of(folder: &Path) -> Result<Name, String> {
     let parsed: Name = name
         .parse()
         .map_err(|error: lurus_literal::LiteralError| refused(&error.to_string()))?;
-    if TAKEN.contains(&&*name) || WORDS_OF_RUST.contains(&&*name) {
+    if RESERVED_NAMES.contains(&&*name) || RUST_KEYWORDS.contains(&&*name) {
         return Err(refused("the word is reserved by Rust or cargo"));
     }
     if !name.starts_with(|c: char| c.is_ascii_alphabetic()) {
@@ -191,7 +191,7 @@ fn paths(name: &Name) -> impl Iterator<Item = String> {
 }
 
 /// The files of the template that already exist in the folder.
-fn there(folder: &Path, name: &Name) -> Vec<String> {
+fn existing_files(folder: &Path, name: &Name) -> Vec<String> {
     paths(name)
         .filter(|path| folder.join(path).symlink_metadata().is_ok())
         .collect()
@@ -222,10 +222,10 @@ fn lock(folder: &Path, source: &Source) -> Result<(), String> {
     if online.status.success() || cargo(&["--quiet", "--offline"])?.status.success() {
         return Ok(());
     }
-    let said = String::from_utf8_lossy(&online.stderr);
+    let stderr = String::from_utf8_lossy(&online.stderr);
     Err(format!(
         "cargo cannot find Lurus with `{source}`: nothing was written\n\n{}\n\n`lurus new --help` shows how to choose another source",
-        said.trim()
+        stderr.trim()
     ))
 }
 
@@ -245,7 +245,7 @@ mod tests {
     fn the_name_is_the_folders_and_one_that_a_cluster_can_have() {
         let name = |folder: &str| name_of(Path::new(folder)).map(|name| name.to_string());
         assert_eq!(name("/srv/my-shop").unwrap(), "my-shop");
-        for wrong in [
+        for invalid in [
             "/srv/My Shop",
             "/srv/a_b",
             "/srv/test",
@@ -253,8 +253,8 @@ mod tests {
             "/",
             "/srv/-a",
         ] {
-            let why = name(wrong).unwrap_err();
-            assert!(why.contains("cannot be one"), "{wrong}");
+            let why = name(invalid).unwrap_err();
+            assert!(why.contains("cannot be one"), "{invalid}");
         }
     }
 

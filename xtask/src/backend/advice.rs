@@ -19,7 +19,7 @@ impl Advisor {
         let services = plan
             .workloads
             .iter()
-            .filter(|own| own.connections.is_some());
+            .filter(|workload| workload.connections.is_some());
         let subjects = services.flat_map(|service| {
             let members = service.members.iter().map(|member| member.name.to_string());
             let subjects = members.chain([format!("the migration of {}", service.name)]);
@@ -79,7 +79,7 @@ pub(crate) fn oom_line(container: &str) -> Option<String> {
 
 fn advice(line: &str) -> Option<String> {
     let lower = line.to_lowercase();
-    let has = |words: &[&str]| words.iter().any(|word| lower.contains(word));
+    let has = |needles: &[&str]| needles.iter().any(|word| lower.contains(word));
     let path = last_path(line);
 
     let is_forbidden = has(&["operation not permitted", "eperm"]);
@@ -149,7 +149,7 @@ fn last_path(line: &str) -> Option<AbsPath> {
 mod tests {
     use super::*;
 
-    fn told(member: &str, log: &str) -> String {
+    fn advice_for(member: &str, log: &str) -> String {
         let advisor = Advisor([("web-1".to_owned(), "web".to_owned())].into());
         advisor.for_output(&format!(
             "{HEADING}{member}:\n{log}\n{log}\n{member} keeps crashing"
@@ -188,7 +188,7 @@ mod tests {
             ("listen tcp :80: bind: permission denied", ".fixed_port("),
             ("touch: /data/x: Permission denied", ".user(UID)"),
         ] {
-            let told = told("web-1", log);
+            let told = advice_for("web-1", log);
             assert!(
                 told.contains(line) && told.lines().count() == 1,
                 "{log}: {told}"
@@ -198,7 +198,13 @@ mod tests {
 
     #[test]
     fn stores_and_other_errors_get_no_advice() {
-        assert_eq!(told("pg-1", "/data/base/1: Read-only file system"), "");
-        assert_eq!(told("web-1", "permission denied for table orders"), "");
+        assert_eq!(
+            advice_for("pg-1", "/data/base/1: Read-only file system"),
+            ""
+        );
+        assert_eq!(
+            advice_for("web-1", "permission denied for table orders"),
+            ""
+        );
     }
 }

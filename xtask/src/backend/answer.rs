@@ -15,21 +15,21 @@ pub(crate) enum Answer {
 
 impl Answer {
     /// The answer of a line that runs a test in a member.
-    pub(crate) fn to(shell: &Shell<'_>, line: &str) -> Self {
-        Self::read(
+    pub(crate) fn from_probe(shell: &Shell<'_>, line: &str) -> Self {
+        Self::parse(
             shell
-                .ask(&Self::line(line))
+                .ask(&Self::probe_line(line))
                 .as_deref()
                 .map_err(String::as_str),
         )
     }
 
     /// The line that prints `yes` or `no` for such a test, or fails.
-    pub(crate) fn line(test: &str) -> String {
+    pub(crate) fn probe_line(test: &str) -> String {
         quoted(&["ask", test]) + "; case $? in 0) echo yes ;; 1) echo no ;; *) exit 1 ;; esac"
     }
 
-    pub(crate) fn read(printed: Result<&str, &str>) -> Self {
+    pub(crate) fn parse(printed: Result<&str, &str>) -> Self {
         match printed.map(str::trim) {
             Ok("yes") => Self::Yes,
             Ok("no") => Self::No,
@@ -50,17 +50,18 @@ pub(crate) fn is_unanswered(code: Option<i32>, printed: &str) -> bool {
         "not have a host assigned",
     ];
     // sudo, Docker and kubectl exit with 1 for their own errors too.
-    const ON_THE_WAY: [&str; 5] = [
+    const TRANSPORT_ERRORS: [&str; 5] = [
         "sudo: ",
         " daemon",
         "docker.sock",
         "Error from server",
         " to the server",
     ];
-    let says = |words: &[&str]| words.iter().any(|word| printed.contains(word));
+    let contains = |needles: &[&str]| needles.iter().any(|word| printed.contains(word));
     // Where a host's name is not in its /etc/hosts, sudo warns and goes on.
     let is_warning = printed.contains("sudo: unable to resolve host");
-    !says(&STOPPED) && (is_unknown(code) || says(&ON_THE_WAY[usize::from(is_warning)..]))
+    !contains(&STOPPED)
+        && (is_unknown(code) || contains(&TRANSPORT_ERRORS[usize::from(is_warning)..]))
 }
 
 /// Whether an exit code means that no answer came, as `is_unknown` of `calls.sh` has it.

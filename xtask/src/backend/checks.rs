@@ -9,18 +9,18 @@ use lurus_spec::targets::Target;
 use crate::system::expected::ExpectedOutput;
 
 /// How many seconds a component may take to become healthy, without and with data: a large replica takes long to resync.
-const LIMITS: [&str; 2] = ["300", "3600"];
+const TIMEOUTS: [&str; 2] = ["300", "3600"];
 
 /// The state of a component when it is checked.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct When {
+pub(crate) struct CheckTiming {
     /// Some members may still run an older image.
     pub(crate) older_members: bool,
     /// New settings have not reached every member.
     pub(crate) settings_pending: bool,
 }
 
-impl When {
+impl CheckTiming {
     /// No change is under way.
     pub(crate) const SETTLED: Self = Self {
         older_members: false,
@@ -33,18 +33,19 @@ pub(crate) fn health_check(
     target: &dyn Target,
     plan: &Plan,
     component: &Name,
-    when: When,
+    when: CheckTiming,
 ) -> Vec<String> {
     let index = Index::of(plan);
     let expected = ExpectedOutput::of(plan);
-    let mut own = plan.workloads.iter();
-    let has_data = own.any(|group| &group.component == component && !group.volumes.is_empty());
-    let limit = LIMITS[usize::from(has_data)];
+    let mut workloads = plan.workloads.iter();
+    let has_data =
+        workloads.any(|group| &group.component == component && !group.volumes.is_empty());
+    let limit = TIMEOUTS[usize::from(has_data)];
     let steps = plan.gates(component).into_iter();
     let steps = steps.filter(|step| !(when.settings_pending && step.gate.only_settled));
     let lines = steps.filter_map(|step| {
-        let acts = step.acts.iter();
-        let acts = acts.map(|(name, act)| target.command(plan, index.placed(name)?, act));
+        let acts = step.actions.iter();
+        let acts = acts.map(|(name, act)| target.command(plan, index.find_member(name)?, act));
         let typed: Vec<String> = acts.collect::<Option<_>>()?;
         let among_older = step.gate.among_older.as_deref();
         let expect = among_older.filter(|_| when.older_members);
@@ -64,7 +65,7 @@ mod tests {
     use lurus_spec::targets::compose::ServiceKind::{self, Server, Task};
     use lurus_spec::targets::hosts::Hosts;
 
-    use super::{When, health_check};
+    use super::{CheckTiming, health_check};
     use crate::backend::shell::FUNCTIONS;
 
     /// Whether a line of the functions succeeds, and what it prints. `ssh` answers for each host as its file in a folder says.
@@ -129,12 +130,15 @@ mod tests {
         let awaits = |words: &str| run(&format!("attempt_limit=1; awaits x {words} 2>&1"), &[]);
         let hangs_once = "[ -e seen ] || { : >seen; exec tail -f /dev/null; }; echo ok";
         assert!(awaits(&format!("600 '{hangs_once}' '1 ok'")).0);
-        let (passed, said) = awaits("0 'exec tail -f /dev/null'");
-        assert!(!passed && said.contains("no answer within 1 s"), "{said}");
+        let (passed, output) = awaits("0 'exec tail -f /dev/null'");
+        assert!(
+            !passed && output.contains("no answer within 1 s"),
+            "{output}"
+        );
     }
 
     /// What a wait prints, with a clock that each pause moves by ten seconds, and a member that crashes at each look if `crashes`.
-    fn waited(line: &str, crashes: bool) -> (bool, String) {
+    fn wait_output(line: &str, crashes: bool) -> (bool, String) {
         let clock = "echo 0 >now; date() { cat now; }; sleep() { echo $(($(cat now) + 10)) >now; }";
         let count = if crashes { "cat now" } else { "echo 0" };
         let ssh = format!(
@@ -145,27 +149,27 @@ mod tests {
 
     #[test]
     fn a_member_that_keeps_crashing_ends_the_wait_with_its_log() {
-        let (is_ready, said) = waited("ready running lurus-shop a web-1", true);
+        let (is_ready, output) = wait_output("ready running lurus-shop a web-1", true);
         let first = "waiting at most 900 s for web-1 to become ready: it is restarting\n";
         let last = "out of memory\nweb-1 keeps crashing, 30 times so far: it is restarting\n";
         assert!(
-            !is_ready && said.starts_with(first) && said.ends_with(last),
-            "{said}"
+            !is_ready && output.starts_with(first) && output.ends_with(last),
+            "{output}"
         );
     }
 
     #[test]
     fn an_instance_that_never_serves_ends_the_wait_with_its_log() {
         let serves = |asks: &str| {
-            waited(
+            wait_output(
                 &format!("serves 30 lurus-shop a web-1 'answer GET /' '{asks}'"),
                 false,
             )
         };
         assert_eq!(serves("true"), (true, String::new()));
-        let (is_ready, said) = serves("echo error 503; false");
+        let (is_ready, output) = serves("echo error 503; false");
         let last = "out of memory\nweb-1 did not answer GET / within 30 s: error 503\n";
-        assert!(!is_ready && said.ends_with(last), "{said}");
+        assert!(!is_ready && output.ends_with(last), "{output}");
     }
 
     #[test]
@@ -175,14 +179,14 @@ mod tests {
             &Hosts,
             &compiled.plans["hosts"],
             &"pg".parse().unwrap(),
-            When::SETTLED,
+            CheckTiming::SETTLED,
         );
-        let (_, said) = waited(
+        let (_, output) = wait_output(
             &format!("sleep() {{ echo 3600 >now; }}; {}", lines[1]),
             false,
         );
         let first = "waiting at most 3600 s for pg to pass its check (no member waits for a restart, and automatic failover is not paused)";
-        assert_eq!(said.lines().next(), Some(first));
+        assert_eq!(output.lines().next(), Some(first));
     }
 
     #[test]
@@ -199,7 +203,7 @@ mod tests {
             "got:\n  pg-1 [up]\n  pg-2 down",
             "waited 20 s in vain for pg\n",
         ];
-        assert_eq!(waited(&line, false), (false, lines.join("\n")));
+        assert_eq!(wait_output(&line, false), (false, lines.join("\n")));
     }
 
     #[test]
@@ -208,7 +212,7 @@ mod tests {
             let docker = format!(
                 "docker() {{ case $1 in ps) echo Up {uptime} ;; *) echo running:{restarts} ;; esac; }}"
             );
-            waited(
+            wait_output(
                 &format!("{docker}; has_stayed_up 30 lurus-shop '' worker-1 20"),
                 false,
             )
@@ -239,24 +243,29 @@ mod tests {
             let line = lines[0].replacen("3600", "0", 1);
             run(&line, &[("node-1", table)]).0
         };
-        let upgrade = When {
+        let upgrade = CheckTiming {
             older_members: true,
-            ..When::SETTLED
+            ..CheckTiming::SETTLED
         };
         assert!(is_whole(health_check(&Hosts, plan, &pg, upgrade)));
-        assert!(!is_whole(health_check(&Hosts, plan, &pg, When::SETTLED)));
+        assert!(!is_whole(health_check(
+            &Hosts,
+            plan,
+            &pg,
+            CheckTiming::SETTLED
+        )));
     }
 
     #[test]
     fn a_pending_restart_does_not_stop_the_restarts_that_clear_it() {
         let compiled = crate::fixture::minimal();
         let (plan, pg) = (&compiled.plans["hosts"], "pg".parse().unwrap());
-        let pending = When {
+        let pending = CheckTiming {
             settings_pending: true,
-            ..When::SETTLED
+            ..CheckTiming::SETTLED
         };
-        let [during, after] =
-            [pending, When::SETTLED].map(|when| health_check(&Hosts, plan, &pg, when).concat());
+        let [during, after] = [pending, CheckTiming::SETTLED]
+            .map(|when| health_check(&Hosts, plan, &pg, when).concat());
         assert!(during.contains("Leader") && !during.contains("pending_restart"));
         assert!(after.contains("pending_restart"));
     }
@@ -281,10 +290,10 @@ mod tests {
     fn only_a_new_alert_ends_a_rollout() {
         assert!(run("no_new_alerts 'echo Old' Old Other", &[]).0);
         assert!(run("no_new_alerts true", &[]).0);
-        let (has_passed, said) = waited("no_new_alerts false Old", false);
+        let (has_passed, output) = wait_output("no_new_alerts false Old", false);
         assert!(
-            !has_passed && said.contains("alerts were not checked"),
-            "{said}"
+            !has_passed && output.contains("alerts were not checked"),
+            "{output}"
         );
         let new = |asks: &str| {
             run(

@@ -6,7 +6,7 @@ use super::runtime::{FIRST_UPTIME, Runtime, UPTIME, is_unchecked};
 use crate::step::{Action, Restart, Step};
 
 /// The line that remembers the restart count of a released instance.
-pub(crate) fn note(runtime: &dyn Runtime, one: &Restart<'_>) -> Option<String> {
+pub(crate) fn record_restarts(runtime: &dyn Runtime, one: &Restart<'_>) -> Option<String> {
     call("note_restarts", runtime, one)
 }
 

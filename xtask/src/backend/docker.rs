@@ -33,7 +33,7 @@ pub(crate) struct LocalProject {
 }
 
 /// The time limit for a request to the engine.
-const QUERY: Duration = Duration::from_secs(30);
+const QUERY_TIMEOUT: Duration = Duration::from_secs(30);
 
 impl LocalProject {
     /// The generated project of a cluster, after a check that the engine answers.
@@ -50,26 +50,26 @@ impl LocalProject {
             }
             return Err(Failure::Machine(format!(
                 "there is no {}: run `cargo xtask gen`",
-                workspace.shown(&file)
+                workspace.display_path(&file)
             )));
         }
         let variables = variables(&folder)?;
-        must_answer()?;
+        ensure_available()?;
         Ok(LocalProject { file, variables })
     }
 
     /// The failure of a command of compose, as a person would type it.
     pub(crate) fn failed(&self, workspace: &Workspace, command: &str) -> Failure {
-        let file = workspace.shown(&self.file);
+        let file = workspace.display_path(&self.file);
         Failure::Machine(format!(
             "`docker compose -f {file} {command}` failed; its output is above"
         ))
     }
 
     /// Fails if a port or an address range of the cluster is taken. The generated script prints which, and its warnings.
-    pub(crate) fn must_have_room(&self) -> Result<(), Failure> {
+    pub(crate) fn ensure_ports_free(&self) -> Result<(), Failure> {
         let answer = ask(environment::sh().arg(self.file.with_file_name(CHECK_MACHINE)))?;
-        eprint(&answer.err);
+        eprint(&answer.stderr);
         match answer.status.success() {
             true => Ok(()),
             false => Err(Failure::Machine(
@@ -158,7 +158,7 @@ impl LocalProject {
     }
 
     /// What the engine answers to this line of the shell, without variables that Compose would prefer to the secrets.
-    pub(crate) fn answer(&self, line: &str) -> Result<Answer, Failure> {
+    pub(crate) fn run_shell(&self, line: &str) -> Result<DockerOutput, Failure> {
         let mut command = environment::sh();
         command.args(["-c", line]);
         for name in &self.variables {
@@ -178,8 +178,14 @@ impl LocalProject {
         let Some(project) = self.files()?.name else {
             return Ok(());
         };
-        let own = format!("--filter=label=com.docker.compose.project={project}");
-        let left = query(&["volume", "ls", "--quiet", "--filter=dangling=true", &own])?;
+        let project_filter = format!("--filter=label=com.docker.compose.project={project}");
+        let left = query(&[
+            "volume",
+            "ls",
+            "--quiet",
+            "--filter=dangling=true",
+            &project_filter,
+        ])?;
         left.lines()
             .try_for_each(|volume| query(&["volume", "rm", volume]).map(drop))
     }
@@ -225,7 +231,10 @@ pub(crate) fn containers(files: &ComposeFile) -> Result<Vec<Container>, Failure>
 pub(crate) fn last_health(container: &Container) -> Option<String> {
     let format = "{{if .State.Health}}{{range .State.Health.Log}}{{.Output}}\n{{end}}{{end}}";
     let answer = docker(["inspect", "--format", format, &container.id]).ok()?;
-    let last = answer.out.lines().rfind(|line| !line.trim().is_empty())?;
+    let last = answer
+        .stdout
+        .lines()
+        .rfind(|line| !line.trim().is_empty())?;
     Some(last.trim().to_owned())
 }
 
@@ -233,7 +242,7 @@ pub(crate) fn last_lines(container: &Container) -> Vec<String> {
     let Ok(answer) = docker(container.log()) else {
         return Vec::new();
     };
-    let lines = Container::in_order(&answer.out, &answer.err);
+    let lines = Container::in_order(&answer.stdout, &answer.stderr);
     lines.into_iter().map(str::to_owned).collect()
 }
 
@@ -247,31 +256,33 @@ pub(crate) fn query(arguments: &[&str]) -> Result<String, Failure> {
     docker(arguments)?.succeeded(&format!("docker {}", arguments.join(" ")))
 }
 
-fn docker<T: AsRef<OsStr>>(arguments: impl IntoIterator<Item = T>) -> Result<Answer, Failure> {
+fn docker<T: AsRef<OsStr>>(
+    arguments: impl IntoIterator<Item = T>,
+) -> Result<DockerOutput, Failure> {
     ask(environment::docker().args(arguments))
 }
 
-pub(crate) struct Answer {
+pub(crate) struct DockerOutput {
     pub(crate) status: ExitStatus,
-    pub(crate) out: String,
-    err: String,
+    pub(crate) stdout: String,
+    stderr: String,
 }
 
-impl Answer {
+impl DockerOutput {
     /// The standard output, if the command succeeded.
     fn succeeded(self, what: &str) -> Result<String, Failure> {
         if self.status.success() {
-            return Ok(self.out);
+            return Ok(self.stdout);
         }
         Err(Failure::Machine(format!(
             "`{what}` failed:\n  {}",
-            self.err.trim().replace('\n', "\n  ")
+            self.stderr.trim().replace('\n', "\n  ")
         )))
     }
 }
 
 /// Runs a command that should end soon, and kills it if it does not.
-fn ask(command: &mut Command) -> Result<Answer, Failure> {
+fn ask(command: &mut Command) -> Result<DockerOutput, Failure> {
     let start = Instant::now();
     let mut child = command
         .stdin(Stdio::null())
@@ -279,21 +290,24 @@ fn ask(command: &mut Command) -> Result<Answer, Failure> {
         .stderr(Stdio::piped())
         .spawn()
         .map_err(missing)?;
-    let (out, err) = (listen(child.stdout.take()), listen(child.stderr.take()));
+    let (out, err) = (
+        spawn_reader(child.stdout.take()),
+        spawn_reader(child.stderr.take()),
+    );
     loop {
         if let Some(status) = child.try_wait()? {
             let text = |thread: thread::JoinHandle<String>| thread.join().unwrap_or_default();
-            return Ok(Answer {
+            return Ok(DockerOutput {
                 status,
-                out: text(out),
-                err: text(err),
+                stdout: text(out),
+                stderr: text(err),
             });
         }
-        if start.elapsed() > QUERY {
+        if start.elapsed() > QUERY_TIMEOUT {
             child.kill().and_then(|()| child.wait())?;
             return Err(Failure::Machine(format!(
                 "Docker did not answer within {} s: check it with `docker info`",
-                QUERY.as_secs()
+                QUERY_TIMEOUT.as_secs()
             )));
         }
         thread::sleep(Duration::from_millis(10));
@@ -301,7 +315,7 @@ fn ask(command: &mut Command) -> Result<Answer, Failure> {
 }
 
 /// Reads a stream in its own thread, so that a full pipe does not block the command.
-fn listen(stream: Option<impl Read + Send + 'static>) -> thread::JoinHandle<String> {
+fn spawn_reader(stream: Option<impl Read + Send + 'static>) -> thread::JoinHandle<String> {
     thread::spawn(move || {
         let mut bytes = Vec::new();
         if let Some(mut stream) = stream {
@@ -313,7 +327,7 @@ fn listen(stream: Option<impl Read + Send + 'static>) -> thread::JoinHandle<Stri
 }
 
 /// Checks that docker, its compose plugin and the engine are available. The error says what to install or to start.
-pub(crate) fn must_answer() -> Result<(), Failure> {
+pub(crate) fn ensure_available() -> Result<(), Failure> {
     if !docker(["compose", "version"])?.status.success() {
         return Err(Failure::Machine(
             "docker has no compose plugin: install the package docker-compose-plugin (https://docs.docker.com/compose/install/)"
@@ -324,7 +338,7 @@ pub(crate) fn must_answer() -> Result<(), Failure> {
     if !engine.status.success() {
         return Err(Failure::Machine(format!(
             "Docker does not answer: start it (`systemctl start docker`), and check that your user may use it\n  {}",
-            engine.err.trim()
+            engine.stderr.trim()
         )));
     }
     Ok(())

@@ -12,7 +12,7 @@ use lurus_spec::targets::hosts::quoted;
 use crate::step::{Action, Stage};
 
 /// The lines that stop new requests to these members, and wait for the running ones. `without` are hosts that are down.
-pub(crate) fn take_out(
+pub(crate) fn drain(
     target: &dyn Target,
     plan: &Plan,
     members: &[&Member],
@@ -29,16 +29,16 @@ pub(crate) fn take_out(
                 return limit(member);
             };
             let seconds = Text::literal(&limit(member)?.to_string());
-            let words = [&command[..], &[seconds]].concat();
-            waits.insert(&member.name, (plan.member(proxy)?.1, words));
+            let args = [&command[..], &[seconds]].concat();
+            waits.insert(&member.name, (plan.member(proxy)?.1, args));
             Some(0)
         });
         if let Some(seconds) = limits.max() {
-            let words = with(&draining.take_out, seconds, &servers(draining, members));
-            lines.extend(on_edges(target, plan, edge, &words, without));
+            let args = with_arguments(&draining.drain, seconds, &servers(draining, members));
+            lines.extend(on_edges(target, plan, edge, &args, without));
         }
     }
-    let waits = waits.values().map(|(proxy, words)| (*proxy, &words[..]));
+    let waits = waits.values().map(|(proxy, args)| (*proxy, &args[..]));
     lines.extend(in_members(target, plan, waits, without));
     lines
 }
@@ -69,8 +69,8 @@ pub(crate) fn is_routed(plan: &Plan, group: &Workload) -> bool {
             .any(|member| servers_of(plan, member).next().is_some())
 }
 
-/// Like [`take_out`], for members that the description may have elsewhere or not at all, in the load balancers that run.
-pub(crate) fn take_out_by_name(
+/// Like [`drain`], for members that the description may have elsewhere or not at all, in the load balancers that run.
+pub(crate) fn drain_by_name(
     target: &dyn Target,
     plan: &Plan,
     members: &[(&Workload, &Member)],
@@ -88,7 +88,7 @@ pub(crate) fn take_out_by_name(
             target,
             plan,
             edge,
-            &with(&draining.take_out, limit.as_secs(), &servers),
+            &with_arguments(&draining.drain, limit.as_secs(), &servers),
             &Vec::from_iter(down),
         )
     });
@@ -96,16 +96,16 @@ pub(crate) fn take_out_by_name(
 }
 
 /// The stage that keeps requests from these instances on hosts that are down. They would return with an old release or password.
-pub(crate) fn keep_out(
+pub(crate) fn keep_drained(
     target: &dyn Target,
     plan: &Plan,
     members: &[&Member],
     without: &[String],
 ) -> Stage {
     let names = Vec::from_iter(members.iter().map(|member| member.name.to_string()));
-    let mut stage = Stage::alone(
+    let mut stage = Stage::single_step(
         Action::KeepOut(names),
-        take_out(target, plan, members, without),
+        drain(target, plan, members, without),
     );
     let edges = edges(plan).flat_map(|(edge, _)| &edge.members);
     stage.notes.extend(
@@ -122,7 +122,7 @@ pub(crate) fn keep_out(
 }
 
 /// The lines that send requests to these members again. They have to be ready.
-pub(crate) fn put_back(
+pub(crate) fn undrain(
     target: &dyn Target,
     plan: &Plan,
     members: &[&Member],
@@ -139,23 +139,23 @@ pub(crate) fn put_back(
         } else {
             0
         };
-        let words = with(&draining.put_back, delay, &servers);
-        on_edges(target, plan, edge, &words, without)
+        let args = with_arguments(&draining.undrain, delay, &servers);
+        on_edges(target, plan, edge, &args, without)
     });
     lines.collect()
 }
 
 /// The lines that put back every server that is out, such as one that an interrupted command has left.
-pub(crate) fn put_back_all(target: &dyn Target, plan: &Plan, without: &[String]) -> Vec<String> {
+pub(crate) fn undrain_all(target: &dyn Target, plan: &Plan, without: &[String]) -> Vec<String> {
     let lines = edges(plan).filter_map(|(edge, draining)| {
-        let words = with(&draining.put_back, 0, &BTreeSet::new());
-        on_edges(target, plan, edge, &words, without)
+        let args = with_arguments(&draining.undrain, 0, &BTreeSet::new());
+        on_edges(target, plan, edge, &args, without)
     });
     lines.collect()
 }
 
 /// The same for these servers, described or not.
-pub(crate) fn put_back_by_name(
+pub(crate) fn undrain_by_name(
     target: &dyn Target,
     plan: &Plan,
     servers: &BTreeSet<Name>,
@@ -168,7 +168,7 @@ pub(crate) fn put_back_by_name(
                 target,
                 plan,
                 edge,
-                &with(&draining.put_back, 0, &servers.iter().collect()),
+                &with_arguments(&draining.undrain, 0, &servers.iter().collect()),
                 without,
             )
         });
@@ -178,23 +178,24 @@ pub(crate) fn put_back_by_name(
 /// The command with which a load balancer runs the readiness check of a member. It also succeeds if that load balancer is down.
 pub(crate) fn check(target: &dyn Target, plan: &Plan, member: &Member) -> Option<String> {
     let others = plan.workloads.iter();
-    let mut others = others.filter(|other| other.members.iter().all(|own| own.name != member.name));
+    let mut others =
+        others.filter(|other| other.members.iter().all(|item| item.name != member.name));
     others.find_map(|edge| {
         let asker = edge.members.first()?;
         // The only instance of a service is never drained.
         let drained = edge
             .draining
             .as_ref()
-            .and_then(|own| own.checks.get(&member.name));
-        let words = drained.or(edge.serving.get(&member.name))?;
-        let check = target.asks(plan, asker, words)?;
+            .and_then(|item| item.checks.get(&member.name));
+        let args = drained.or(edge.serving.get(&member.name))?;
+        let check = target.query_command(plan, asker, args)?;
         let is_down = quoted(&["is_down", &is_up(target, plan, asker)?]);
         Some(format!("{check} || {is_down}"))
     })
 }
 
 fn is_up(target: &dyn Target, plan: &Plan, member: &Member) -> Option<String> {
-    target.asks(plan, member, &[Text::literal("true")])
+    target.query_command(plan, member, &[Text::literal("true")])
 }
 
 fn edges(plan: &Plan) -> impl Iterator<Item = (&Workload, &Draining)> {
@@ -210,10 +211,10 @@ fn servers<'p>(draining: &'p Draining, members: &[&Member]) -> BTreeSet<&'p Name
     servers.flatten().collect()
 }
 
-fn with(command: &[String], seconds: u64, servers: &BTreeSet<&Name>) -> Vec<Text> {
-    let words = command.iter().cloned().chain([seconds.to_string()]);
-    let words = words.chain(servers.iter().map(ToString::to_string));
-    words.map(|word| Text::literal(&word)).collect()
+fn with_arguments(command: &[String], seconds: u64, servers: &BTreeSet<&Name>) -> Vec<Text> {
+    let args = command.iter().cloned().chain([seconds.to_string()]);
+    let args = args.chain(servers.iter().map(ToString::to_string));
+    args.map(|word| Text::literal(&word)).collect()
 }
 
 /// The line that runs a command in all members of a load balancer.
@@ -236,12 +237,12 @@ fn in_members<'a>(
     without: &[String],
 ) -> Option<String> {
     let commands = commands.filter(|(member, _)| !without.contains(&member.host.to_string()));
-    let mut words = Vec::new();
+    let mut args = Vec::new();
     for (member, command) in commands {
-        words.push(member.name.to_string());
-        words.push(target.asks(plan, member, command)?);
-        words.push(is_up(target, plan, member)?);
+        args.push(member.name.to_string());
+        args.push(target.query_command(plan, member, command)?);
+        args.push(is_up(target, plan, member)?);
     }
-    let words: Vec<&str> = words.iter().map(String::as_str).collect();
-    (!words.is_empty()).then(|| format!("on_edges {}", quoted(&words)))
+    let args: Vec<&str> = args.iter().map(String::as_str).collect();
+    (!args.is_empty()).then(|| format!("on_edges {}", quoted(&args)))
 }

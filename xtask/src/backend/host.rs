@@ -34,7 +34,7 @@ impl HostSteps<'_> {
         Step::new(Action::Unmark(self.name.to_owned()), vec![line])
     }
 
-    pub(crate) fn take_out(&self, purpose: Purpose, awaits_tasks: bool) -> Step {
+    pub(crate) fn drain(&self, purpose: Purpose, awaits_tasks: bool) -> Step {
         let (plan, name) = (self.plan(), self.name);
         let mark = Hosts::maintenance_mark(plan);
         let mut lines = vec![Root(name).script(MARKS, &["take_out", &mark, purpose.word()])];
@@ -56,7 +56,7 @@ impl HostSteps<'_> {
                 "--format",
                 "{{.Names}}",
             ]);
-            let runs = awaits(&format!("the runs on {name} to end"), 900, &runs);
+            let runs = wait_until_empty(&format!("the runs on {name} to end"), 900, &runs);
             lines.push(runs);
         }
         Step::new(Action::TakeOut(name.to_owned(), purpose), lines)
@@ -68,7 +68,7 @@ impl HostSteps<'_> {
             On::Hosts | On::Local => self.stop_containers(),
         };
         let action = Action::StopHost(self.name.to_owned(), Subject::all(&self.members));
-        self.with_time_for_members(Step::new(action, lines))
+        self.with_member_timeout(Step::new(action, lines))
     }
 
     fn evict_pods(&self) -> Vec<String> {
@@ -94,7 +94,7 @@ impl HostSteps<'_> {
         let (plan, members) = (self.plan(), &self.members);
         let all: Vec<&Member> = members.iter().map(|(_, member)| *member).collect();
         let mut lines = self.units("stop");
-        lines.extend(drain::take_out(
+        lines.extend(drain::drain(
             self.runtime.target(),
             plan,
             &all,
@@ -102,9 +102,9 @@ impl HostSteps<'_> {
         ));
         let (edges, others) = self.waves();
         lines.extend(self.docker("stop", &edges));
-        for turn in plan.order.iter().rev() {
+        for start_step in plan.order.iter().rev() {
             let mut own = others.clone();
-            own.retain(|one| one.workload.component == turn.component);
+            own.retain(|one| one.workload.component == start_step.component);
             lines.extend(self.docker("stop", &own));
         }
         lines
@@ -130,12 +130,12 @@ impl HostSteps<'_> {
         let line = Root(name).script(MARKS, &["reboot_once", &mark]);
         let lines = vec![
             format!("{line} || [ $? = 255 ]"),
-            awaits(&format!("{name} to boot"), 1800, &line),
+            wait_until_empty(&format!("{name} to boot"), 1800, &line),
         ];
         Step::new(Action::Reboot(name.to_string()), lines)
     }
 
-    pub(crate) fn put_back(&self, ends: Purpose) -> Step {
+    pub(crate) fn undrain(&self, ends: Purpose) -> Step {
         let (plan, name) = (self.plan(), self.name);
         let mut lines = Vec::new();
         if self.on == On::K3s {
@@ -148,9 +148,9 @@ impl HostSteps<'_> {
                 "kubectl -n {} get pods --field-selector status.phase!=Succeeded,status.phase!=Failed -o 'jsonpath={{range .items[*]}}{{.metadata.name}} {ready}{{\"\\n\"}}{{end}}' | grep -v ' True$'",
                 plan.identity().project()
             );
-            lines.push(awaits(&format!("{name} to be ready"), 900, &node));
+            lines.push(wait_until_empty(&format!("{name} to be ready"), 900, &node));
             lines.push(format!("kubectl uncordon {name}"));
-            lines.push(awaits("all pods to be ready", 900, &pods));
+            lines.push(wait_until_empty("all pods to be ready", 900, &pods));
         } else {
             let (edges, others) = self.waves();
             for wave in [&others, &edges] {
@@ -158,7 +158,7 @@ impl HostSteps<'_> {
                 lines.extend(self.runtime.wait(wave));
             }
             let all: Vec<&Member> = edges.iter().chain(&others).map(|one| one.member).collect();
-            lines.extend(drain::put_back(
+            lines.extend(drain::undrain(
                 self.runtime.target(),
                 plan,
                 &all,
@@ -171,7 +171,7 @@ impl HostSteps<'_> {
             lines.extend(self.unmark().lines);
         }
         let action = Action::PutBack(name.to_owned(), Subject::all(&self.members), ends);
-        self.with_time_for_members(Step::new(action, lines))
+        self.with_member_timeout(Step::new(action, lines))
     }
 
     /// The edges of a host, which stop first and start last, and its other members. An edge's exporter exits without it, so it counts too.
@@ -198,10 +198,10 @@ impl HostSteps<'_> {
             .iter()
             .map(|one| format!("{project}-{}-1", one.name()));
         let containers = Vec::from_iter(containers);
-        let words = ["docker", verb]
+        let args = ["docker", verb]
             .into_iter()
             .chain(containers.iter().map(String::as_str));
-        (!members.is_empty()).then(|| Root(self.name).run(&Vec::from_iter(words)))
+        (!members.is_empty()).then(|| Root(self.name).run(&Vec::from_iter(args)))
     }
 
     /// The lines for the programs that run on a host itself, such as the holder of a virtual IP.
@@ -212,7 +212,7 @@ impl HostSteps<'_> {
             .collect()
     }
 
-    fn with_time_for_members(&self, step: Step) -> Step {
+    fn with_member_timeout(&self, step: Step) -> Step {
         let members = self.members.iter();
         members.fold(step, |step, (group, _)| {
             step.allowing(restart_time(group, None))
@@ -225,6 +225,6 @@ impl HostSteps<'_> {
 }
 
 /// The line that repeats a command until it prints nothing.
-pub(crate) fn awaits(what: &str, seconds: u32, line: &str) -> String {
+pub(crate) fn wait_until_empty(what: &str, seconds: u32, line: &str) -> String {
     quoted(&["awaits", what, &seconds.to_string(), line])
 }

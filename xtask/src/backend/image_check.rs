@@ -12,11 +12,12 @@ fn samples(plan: &Plan, is_wanted: impl Fn(&Member) -> bool) -> Vec<(&Workload, 
     let services = plan
         .workloads
         .iter()
-        .filter(|own| own.connections.is_some() && own.build.is_none());
-    let first = services.filter_map(|own| {
+        .filter(|workload| workload.connections.is_some() && workload.build.is_none());
+    let first = services.filter_map(|workload| {
         Some((
-            own,
-            own.members
+            workload,
+            workload
+                .members
                 .iter()
                 .find(|member| is_wanted(member))?
                 .name
@@ -51,5 +52,5 @@ pub(crate) fn on_local(plan: &Plan, file: &Utf8Path) -> Stage {
     if !lines.is_empty() {
         lines.push(quoted(&check));
     }
-    Step::new(Action::CheckLocalImages, lines).alone()
+    Step::new(Action::CheckLocalImages, lines).into_stage()
 }

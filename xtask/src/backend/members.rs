@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use lurus_spec::plan::{Act, Kind, Member, Workload};
+use lurus_spec::plan::{Kind, Member, MemberAction, Workload};
 use lurus_spec::targets::hosts::quoted;
 
 use super::runtime::{Readiness, Runtime, restart_time};
 use super::{crashes, drain};
-use crate::step::{Action, Outgoing, Reason, Restart, Stage, Step, Subject, leads};
+use crate::step::{Action, Outgoing, Reason, Restart, Stage, Step, Subject, leader_check};
 
 pub(crate) struct RestartSteps<'a> {
     pub(crate) runtime: &'a dyn Runtime,
@@ -25,25 +25,25 @@ impl RestartSteps<'_> {
         let revert = revert.filter(|lines| !lines.is_empty())?;
         let (target, plan, down) = (runtime.target(), runtime.plan(), runtime.down_hosts());
         // It is serving again if only another instance of its batch has failed.
-        let take_out = drain::take_out(target, plan, &[one.member], down).into_iter();
+        let take_out = drain::drain(target, plan, &[one.member], down).into_iter();
         let lines = take_out.map(|line| format!("{line} || true")).chain(revert);
-        let lines = lines.chain(drain::put_back(target, plan, &[one.member], down));
+        let lines = lines.chain(drain::undrain(target, plan, &[one.member], down));
         Some(
             Step::new(
                 Action::RollBack(Subject::of(one.workload, one.member)),
                 lines.collect(),
             )
-            .allowing(restart_time(one.workload, runtime.patience())),
+            .allowing(restart_time(one.workload, runtime.timeout())),
         )
     }
 
     /// The stage in which these units restart at the same time. Each has members of one host.
     pub(crate) fn stage(&self, units: &[Vec<Restart<'_>>]) -> Stage {
-        let routed = units.iter().filter(|unit| !self.take_out(unit).is_empty());
+        let routed = units.iter().filter(|unit| !self.drain(unit).is_empty());
         let is_drained_at_once = routed.count() > 1;
         let steps = units.iter().map(|unit| match is_drained_at_once {
             true => self.step(unit, Vec::new(), Vec::new()),
-            false => self.step(unit, self.take_out(unit), self.put_back(unit)),
+            false => self.step(unit, self.drain(unit), self.undrain(unit)),
         });
         let all = units.concat();
         let mut stage = Stage {
@@ -55,43 +55,43 @@ impl RestartSteps<'_> {
             let serving = Vec::from_iter(all.iter().copied().filter(Restart::is_serving));
             let members = serving.iter().filter(|one| self.drains(one));
             let members = members.map(|one| Subject::of(one.workload, one.member));
-            let drain = Step::new(Action::Drain(members.collect()), self.take_out(&all));
+            let drain = Step::new(Action::Drain(members.collect()), self.drain(&all));
             let times = all.iter().map(|one| restart_time(one.workload, Some(0)));
             stage.before.push(Stage {
                 undo: vec![self.end_drain(&serving)],
-                ..drain.allowing(times.max().unwrap_or(0)).alone()
+                ..drain.allowing(times.max().unwrap_or(0)).into_stage()
             });
             stage.after.push(Stage {
                 undo: stage.undo.clone(),
-                ..self.end_drain(&all).alone()
+                ..self.end_drain(&all).into_stage()
             });
         }
         stage
     }
 
-    fn take_out(&self, members: &[Restart<'_>]) -> Vec<String> {
+    fn drain(&self, members: &[Restart<'_>]) -> Vec<String> {
         let runtime = self.runtime;
         let serving = members
             .iter()
             .filter(|one| one.is_serving() && self.drains(one));
         let serving = Vec::from_iter(serving.map(|one| one.member));
         let (target, plan, down) = (runtime.target(), runtime.plan(), runtime.down_hosts());
-        drain::take_out(target, plan, &serving, down)
+        drain::drain(target, plan, &serving, down)
     }
 
     /// Also those that were down: a failed release may have left them drained.
-    fn put_back(&self, members: &[Restart<'_>]) -> Vec<String> {
+    fn undrain(&self, members: &[Restart<'_>]) -> Vec<String> {
         let runtime = self.runtime;
         let drained = members.iter().filter(|one| self.drains(one));
         let drained = Vec::from_iter(drained.map(|one| one.member));
         let (target, plan, down) = (runtime.target(), runtime.plan(), runtime.down_hosts());
-        drain::put_back(target, plan, &drained, down)
+        drain::undrain(target, plan, &drained, down)
     }
 
     fn end_drain(&self, members: &[Restart<'_>]) -> Step {
         let drained = members.iter().filter(|one| self.drains(one));
         let names = drained.map(|one| one.name().to_owned());
-        Step::new(Action::EndDrain(names.collect()), self.put_back(members))
+        Step::new(Action::EndDrain(names.collect()), self.undrain(members))
     }
 
     /// Everything that happens to the members of one host, with the lines that drain them and those that end that.
@@ -103,11 +103,14 @@ impl RestartSteps<'_> {
         let (restart, mut waits) = (runtime.restart(unit), Vec::new());
         if is_awaited {
             waits.extend(runtime.wait(unit));
-            waits.extend(unit.iter().filter_map(|one| crashes::note(runtime, one)));
+            waits.extend(
+                unit.iter()
+                    .filter_map(|one| crashes::record_restarts(runtime, one)),
+            );
         }
         let mut lines = match unit.iter().find(|one| one.is_release()) {
             Some(released) => {
-                let replace = runtime.together(released, [deliver, restart].concat(), waits);
+                let replace = runtime.batch_calls(released, [deliver, restart].concat(), waits);
                 [switchovers, take_out, replace].concat()
             }
             None => [deliver, switchovers, take_out, restart, waits].concat(),
@@ -129,7 +132,7 @@ impl RestartSteps<'_> {
         let action = Action::Restart(members.collect(), first.reason, Vec::new());
         let times = unit
             .iter()
-            .map(|one| restart_time(one.workload, runtime.patience()));
+            .map(|one| restart_time(one.workload, runtime.timeout()));
         times.fold(Step::new(action, lines), Step::allowing)
     }
 
@@ -145,7 +148,7 @@ impl RestartSteps<'_> {
             || one.is_running && are_ready()
     }
 
-    pub(crate) fn leads(&self, one: &Restart<'_>) -> bool {
+    pub(crate) fn is_leader(&self, one: &Restart<'_>) -> bool {
         one.is_serving() && self.leaders.contains(one.name())
     }
 
@@ -161,10 +164,10 @@ impl RestartSteps<'_> {
     /// The line that returns the lead to a primary that is meant to have it. `status` would otherwise report drift.
     fn switch_back(&self, one: &Restart<'_>) -> Option<String> {
         let contract = &one.workload.membership;
-        let words = contract.settle.get(&one.member.name);
-        let words = words.filter(|_| self.leads(one) && !self.may_fail_switchover)?;
+        let args = contract.settle.get(&one.member.name);
+        let args = args.filter(|_| self.is_leader(one) && !self.may_fail_switchover)?;
         let (target, plan) = (self.runtime.target(), self.runtime.plan());
-        target.asks(plan, one.member, words)
+        target.query_command(plan, one.member, args)
     }
 }
 
@@ -175,8 +178,8 @@ pub(crate) fn step_down(
     member: &Member,
 ) -> Option<Step> {
     let (target, plan) = (runtime.target(), runtime.plan());
-    let command = target.asks(plan, member, workload.switchover.as_ref()?)?;
-    let leads = leads(target, plan, workload, member)?;
+    let command = target.query_command(plan, member, workload.switchover.as_ref()?)?;
+    let leads = leader_check(target, plan, workload, member)?;
     let line = quoted(&["if_primary", member.name.as_str(), &leads, &command]);
     let action = Action::StepDown(Subject::of(workload, member));
     Some(Step::new(action, vec![line]))
@@ -187,10 +190,10 @@ pub(crate) fn stop(runtime: &dyn Runtime, workload: &Workload, member: &Member) 
     let (target, plan, down) = (runtime.target(), runtime.plan(), runtime.down_hosts());
     let mut lines = Vec::new();
     if workload.kind == Kind::Service {
-        lines.extend(drain::take_out(target, plan, &[member], down));
-        lines.push(command(runtime, member, &Act::Stop)?);
+        lines.extend(drain::drain(target, plan, &[member], down));
+        lines.push(command(runtime, member, &MemberAction::Stop)?);
     } else {
-        lines.push(command(runtime, member, &Act::Pause)?);
+        lines.push(command(runtime, member, &MemberAction::Pause)?);
     }
     let action = Action::Stop(Subject::of(workload, member));
     Some(Step::new(action, lines).allowing(restart_time(workload, None)))
@@ -201,24 +204,24 @@ pub(crate) fn start(runtime: &dyn Runtime, workload: &Workload, member: &Member)
     let (target, plan, down) = (runtime.target(), runtime.plan(), runtime.down_hosts());
     let mut lines = Vec::new();
     if workload.kind == Kind::Service {
-        lines.push(command(runtime, member, &Act::Start)?);
+        lines.push(command(runtime, member, &MemberAction::Start)?);
         lines.extend(runtime.wait(&[Restart {
             workload,
             member,
             reason: Reason::Requested,
             is_running: false,
         }]));
-        lines.extend(drain::put_back(target, plan, &[member], down));
+        lines.extend(drain::undrain(target, plan, &[member], down));
     } else {
         // Resuming a timer that runs would fail.
-        lines.push(command(runtime, member, &Act::Pause)?);
-        lines.push(command(runtime, member, &Act::Resume)?);
+        lines.push(command(runtime, member, &MemberAction::Pause)?);
+        lines.push(command(runtime, member, &MemberAction::Resume)?);
     }
     let action = Action::Start(Subject::of(workload, member));
     Some(Step::new(action, lines).allowing(restart_time(workload, None)))
 }
 
-fn command(runtime: &dyn Runtime, member: &Member, act: &Act) -> Option<String> {
+fn command(runtime: &dyn Runtime, member: &Member, act: &MemberAction) -> Option<String> {
     let lines = runtime.target().command(runtime.plan(), member, act)?;
     Some(lines.replace('\n', " && "))
 }

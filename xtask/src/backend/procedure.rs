@@ -1,7 +1,7 @@
 //! Turns the acts of a procedure's step into shell lines for a target.
 
 use lurus_spec::plan::automation::{AutomatedStep, Effect};
-use lurus_spec::plan::{Act, Kind, Member, Plan, Text, Workload};
+use lurus_spec::plan::{Kind, Member, MemberAction, Plan, Text, Workload};
 use lurus_spec::targets::Access;
 use lurus_spec::targets::hosts::quoted;
 use lurus_spec::targets::k3s::K3s;
@@ -14,7 +14,7 @@ use crate::system::target::On;
 pub(crate) const FUNCTIONS: &str = include_str!("procedure.sh");
 
 /// An act with the member that it is for.
-pub(crate) type Placed<'p> = (&'p Workload, &'p Member, Act);
+pub(crate) type BoundAction<'p> = (&'p Workload, &'p Member, MemberAction);
 
 pub(crate) struct Lines<'a> {
     pub(crate) plan: &'a Plan,
@@ -25,21 +25,21 @@ impl Lines<'_> {
     pub(crate) fn of(
         &self,
         step: &AutomatedStep,
-        acts: &[Placed<'_>],
+        acts: &[BoundAction<'_>],
     ) -> Result<Vec<String>, String> {
         let runtime = runtime::of(self.on, self.plan);
         let ready = |one: Restart<'_>| runtime.wait(&[one]).into_iter().map(|line| quietly(&line));
         let mut lines = Vec::new();
         if step.effect != Effect::Check {
-            lines.extend(acts.iter().filter_map(|act| self.end_leftover(act)));
+            lines.extend(acts.iter().filter_map(|act| self.remove_leftover(act)));
         }
         let mut starting: Vec<Restart<'_>> = Vec::new();
         for &(workload, member, ref act) in acts {
-            if matches!(act, Act::Run(_) | Act::Instead(_)) {
+            if matches!(act, MemberAction::Run(_) | MemberAction::Instead(_)) {
                 lines.extend(starting.drain(..).flat_map(ready));
             }
             starting.retain(|one| one.member != member);
-            if *act == Act::Start && workload.kind == Kind::Service {
+            if *act == MemberAction::Start && workload.kind == Kind::Service {
                 starting.push(Restart {
                     workload,
                     member,
@@ -63,8 +63,8 @@ impl Lines<'_> {
                 None if step.effect == Effect::Wait => quoted(&["until_done", &line]),
                 None => line,
             }));
-            if step.effect == Effect::StopClients && *act == Act::Pause {
-                lines.push(quietly(&self.end_run(workload, member)));
+            if step.effect == Effect::StopClients && *act == MemberAction::Pause {
+                lines.push(quietly(&self.stop_running_task(workload, member)));
             }
         }
         // A store may take hours, and has a step of its own for that.
@@ -78,43 +78,48 @@ impl Lines<'_> {
         &self,
         workload: &Workload,
         member: &Member,
-        act: &Act,
+        act: &MemberAction,
     ) -> Result<Option<String>, String> {
         let (plan, target) = (self.plan, self.on.target());
-        let command = |act: &Act| target.command(plan, member, act);
+        let command = |act: &MemberAction| target.command(plan, member, act);
         let needed = |line: Option<String>| {
             line.map(Some)
                 .ok_or_else(|| format!("{} cannot run this step in {}", target.name(), member.name))
         };
         match act {
-            Act::Run(words) => needed(target.access(
+            MemberAction::Run(args) => needed(target.access(
                 plan,
                 member,
                 Access::Exec {
-                    words: &literal(words),
+                    argv: &literal(args),
                     terminal: false,
                 },
             )),
-            Act::Instead(_) | Act::OnHost(_) => needed(command(act)),
+            MemberAction::Instead(_) | MemberAction::OnHost(_) => needed(command(act)),
             // The runbook's command applies all manifests, which would start what the procedure has stopped.
-            Act::Repeat if self.on == On::K3s && matches!(workload.kind, Kind::Task { .. }) => {
+            MemberAction::Repeat
+                if self.on == On::K3s && matches!(workload.kind, Kind::Task { .. }) =>
+            {
                 Ok(Some(quietly(&K3s::rerun(plan, workload))))
             }
-            Act::Repeat => needed(command(act).map(|line| {
+            MemberAction::Repeat => needed(command(act).map(|line| {
                 // systemd says only that it has failed.
-                let log = command(&Act::Logs).filter(|_| self.on == On::Hosts);
+                let log = command(&MemberAction::Logs).filter(|_| self.on == On::Hosts);
                 let log = log.map(|log| format!("{log} | last_run"));
                 quoted(&["quietly", &line, &log.unwrap_or_default()])
             })),
             // Resuming a timer that runs would fail.
-            Act::Resume => Ok(command(&Act::Pause)
+            MemberAction::Resume => Ok(command(&MemberAction::Pause)
                 .zip(command(act))
                 .map(|(pause, resume)| quietly(&format!("{pause}\n{resume}")))),
-            Act::Stop | Act::Start | Act::Restart | Act::Pause | Act::Erase | Act::Forget => {
-                Ok(command(act).map(|line| quietly(&line)))
-            }
-            Act::Logs | Act::LastRun => Ok(command(act)),
-            Act::GiveUp | Act::Visit(_) => needed(None),
+            MemberAction::Stop
+            | MemberAction::Start
+            | MemberAction::Restart
+            | MemberAction::Pause
+            | MemberAction::Erase
+            | MemberAction::Forget => Ok(command(act).map(|line| quietly(&line))),
+            MemberAction::Logs | MemberAction::LastRun => Ok(command(act)),
+            MemberAction::GiveUp | MemberAction::Visit(_) => needed(None),
         }
     }
 
@@ -128,7 +133,7 @@ impl Lines<'_> {
     }
 
     /// A pause only prevents further runs.
-    fn end_run(&self, workload: &Workload, member: &Member) -> String {
+    fn stop_running_task(&self, workload: &Workload, member: &Member) -> String {
         let container = format!("{}-{}", self.plan.identity().project(), member.name);
         match self.docker_host(member) {
             Some(host) => quoted(&["end_run", host, &container]),
@@ -137,10 +142,10 @@ impl Lines<'_> {
     }
 
     /// Removes the container of an interrupted `instead`, which may still write to the same data. Kubernetes attaches to it again.
-    fn end_leftover(&self, (_, member, act): &Placed<'_>) -> Option<String> {
+    fn remove_leftover(&self, (_, member, act): &BoundAction<'_>) -> Option<String> {
         let host = self.docker_host(member)?;
         let project = self.plan.identity().project();
-        matches!(act, Act::Instead(_)).then(|| {
+        matches!(act, MemberAction::Instead(_)).then(|| {
             quietly(&quoted(&[
                 "end_one_off",
                 host,
@@ -155,6 +160,6 @@ fn quietly(line: &str) -> String {
     quoted(&["quietly", line])
 }
 
-pub(crate) fn literal(words: &[String]) -> Vec<Text> {
-    words.iter().map(|word| Text::literal(word)).collect()
+pub(crate) fn literal(args: &[String]) -> Vec<Text> {
+    args.iter().map(|word| Text::literal(word)).collect()
 }

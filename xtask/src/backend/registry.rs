@@ -7,7 +7,7 @@ use crate::backend::docker::query;
 use crate::system::outcome::Failure;
 use crate::system::remote::last_line;
 
-pub(crate) fn must_have_buildx() -> Result<(), Failure> {
+pub(crate) fn ensure_buildx() -> Result<(), Failure> {
     query(&["buildx", "version"]).map(drop).map_err(|_| {
         Failure::Machine(
             "looking up a digest needs `docker buildx`: install Docker with the package docker-buildx-plugin (docker-buildx on Debian and Ubuntu)".to_owned(),

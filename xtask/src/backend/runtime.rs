@@ -12,24 +12,24 @@ use std::collections::BTreeMap;
 use lurus_spec::plan::{Plan, Workload};
 use lurus_spec::targets::Target;
 
-pub(crate) use self::docker::{ANY, keeps_up, ready, serves, set_up};
-pub(crate) use self::hosts::OnHosts;
-pub(crate) use self::k3s::OnK3s;
-pub(crate) use self::local::OnLocal;
+pub(crate) use self::docker::{ANY, set_up, wait_ready, wait_serving, watch_uptime};
+pub(crate) use self::hosts::HostsRuntime;
+pub(crate) use self::k3s::K3sRuntime;
+pub(crate) use self::local::LocalRuntime;
 use crate::step::{Reason, Restart};
 use crate::system::target::On;
 
 /// How many seconds an instance may take to pass its readiness check, unless the operator says otherwise.
-pub(crate) const PATIENCE: u64 = 180;
+pub(crate) const READINESS_TIMEOUT: u64 = 180;
 
 /// How many seconds a member may take to become ready: what the operator has said, or else its description.
-pub(crate) fn start_limit(workload: &Workload, patience: Option<u64>) -> u64 {
+pub(crate) fn start_timeout(workload: &Workload, timeout: Option<u64>) -> u64 {
     let described = workload.start_timeout.map(|time| time.as_secs());
-    patience.or(described).unwrap_or(PATIENCE)
+    timeout.or(described).unwrap_or(READINESS_TIMEOUT)
 }
 
 /// How many seconds the description lets a member drain, stop, start and catch up.
-pub(crate) fn restart_time(workload: &Workload, patience: Option<u64>) -> u64 {
+pub(crate) fn restart_time(workload: &Workload, timeout: Option<u64>) -> u64 {
     let drain = workload.stop.needed.as_secs().saturating_mul(2);
     let times = [
         drain,
@@ -38,11 +38,11 @@ pub(crate) fn restart_time(workload: &Workload, patience: Option<u64>) -> u64 {
     ];
     times
         .into_iter()
-        .fold(start_limit(workload, patience), u64::saturating_add)
+        .fold(start_timeout(workload, timeout), u64::saturating_add)
 }
 
 /// Runs a line in a shell. Returns what it printed, or why it failed.
-pub(crate) type Ask<'a> = dyn Fn(&str) -> Result<String, String> + Sync + 'a;
+pub(crate) type RunQuery<'a> = dyn Fn(&str) -> Result<String, String> + Sync + 'a;
 
 /// A target on which a cluster runs.
 pub(crate) trait Runtime: Sync {
@@ -60,7 +60,7 @@ pub(crate) trait Runtime: Sync {
     fn wait(&self, members: &[Restart<'_>]) -> Vec<String>;
 
     /// The lines that make changes on the host of a released instance and then wait there, in as few calls as the target allows.
-    fn together(
+    fn batch_calls(
         &self,
         _released: &Restart<'_>,
         changes: Vec<String>,
@@ -80,7 +80,7 @@ pub(crate) trait Runtime: Sync {
     }
 
     /// The seconds for each start that the operator has asked for.
-    fn patience(&self) -> Option<u64> {
+    fn timeout(&self) -> Option<u64> {
         None
     }
 
@@ -127,9 +127,9 @@ pub(crate) fn of(on: On, plan: &Plan) -> Box<dyn Runtime + '_> {
 /// The same, while these hosts are down.
 pub(crate) fn without<'p>(on: On, plan: &'p Plan, down: &[String]) -> Box<dyn Runtime + 'p> {
     match on {
-        On::Local => Box::new(OnLocal::new(plan)),
-        On::Hosts => Box::new(OnHosts::new(plan, None).without(down)),
-        On::K3s => Box::new(OnK3s::new(plan)),
+        On::Local => Box::new(LocalRuntime::new(plan)),
+        On::Hosts => Box::new(HostsRuntime::new(plan, None).without(down)),
+        On::K3s => Box::new(K3sRuntime::new(plan)),
     }
 }
 
@@ -143,7 +143,7 @@ pub(crate) fn with_unready<'p>(
     if on != On::Hosts {
         return without(on, plan, down);
     }
-    let mut runtime = OnHosts::new(plan, None).without(down);
+    let mut runtime = HostsRuntime::new(plan, None).without(down);
     runtime.unready = unready;
     Box::new(runtime)
 }

@@ -3,17 +3,22 @@
 //! In: a member and its target. Out: shell lines that call the functions of `served.sh`.
 
 use lurus_spec::plan::{Content, Handshake, Kind, Member, Plan};
-use lurus_spec::targets::Holder;
+use lurus_spec::targets::CertificateHolder;
 use lurus_spec::targets::hosts::quoted;
 use lurus_spec::targets::k3s::K3s;
 
 use crate::system::target::On;
 
 /// How many seconds a port may take: some programs act on a reload signal only in their next loop.
-const PATIENCE: &str = "90";
+const RELOAD_TIMEOUT: &str = "90";
 
 /// For each TLS port of a member, the line that waits until it serves the member's certificate.
-pub(crate) fn lines(on: On, plan: &Plan, holder: &Holder<'_>, member: &Member) -> Vec<String> {
+pub(crate) fn lines(
+    on: On,
+    plan: &Plan,
+    holder: &CertificateHolder<'_>,
+    member: &Member,
+) -> Vec<String> {
     let serves = holder.tls.serves.as_ref();
     let Some(serves) = serves.filter(|_| holder.workload.kind == Kind::Service) else {
         return Vec::new();
@@ -47,7 +52,7 @@ pub(crate) fn lines(on: On, plan: &Plan, holder: &Holder<'_>, member: &Member) -
         };
         let what = [
             "serves_certificate",
-            PATIENCE,
+            RELOAD_TIMEOUT,
             member.name.as_str(),
             &file,
             &port,

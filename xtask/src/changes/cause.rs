@@ -61,7 +61,7 @@ pub(super) fn unexplained(
     edited: &BTreeSet<TreePath>,
 ) -> Vec<String> {
     let components = components(compiled);
-    let reach = reach(compiled, changes);
+    let reach = affected_components(compiled, changes);
     let is_unrelated = |diff: &FileDiff| {
         let parts = Vec::from_iter(diff.path.as_str().split('/'));
         let ([_, "hosts", _, "config", member, ..], Some(reach)) = (&parts[..], &reach) else {
@@ -82,12 +82,12 @@ pub(super) fn unexplained(
 }
 
 /// The components that these changes may affect; `None` if they may affect any.
-fn reach(compiled: &Compiled, changes: &[Change]) -> Option<BTreeSet<String>> {
+fn affected_components(compiled: &Compiled, changes: &[Change]) -> Option<BTreeSet<String>> {
     let plans = || compiled.plans.values();
     let (mut changed, mut reach) = (BTreeSet::new(), BTreeSet::new());
     for change in changes {
         match &change.subject {
-            Subject::Image(name) => reach.extend(plans().flat_map(|plan| runners(plan, name))),
+            Subject::Image(name) => reach.extend(plans().flat_map(|plan| image_users(plan, name))),
             // The plan does not have the connections that a removed value had.
             Subject::Component(name) if change.after.is_some() => {
                 changed.insert(name.clone());
@@ -99,14 +99,14 @@ fn reach(compiled: &Compiled, changes: &[Change]) -> Option<BTreeSet<String>> {
     }
     // Twice, because a proxy may stand between a client and its store.
     for _ in 0..2 {
-        let near = Vec::from_iter(plans().flat_map(|plan| neighbours(plan, &changed)));
+        let near = Vec::from_iter(plans().flat_map(|plan| connected_components(plan, &changed)));
         changed.extend(near);
     }
     Some(&reach | &changed)
 }
 
 /// The components that run the image that is pinned under this name, or one that is built from it.
-fn runners<'p>(plan: &'p Plan, image: &str) -> impl Iterator<Item = String> + use<'p> {
+fn image_users<'p>(plan: &'p Plan, image: &str) -> impl Iterator<Item = String> + use<'p> {
     let image = plan.inventory.image(image).map(|pin| &pin.image);
     plan.workloads
         .iter()
@@ -118,7 +118,7 @@ fn runners<'p>(plan: &'p Plan, image: &str) -> impl Iterator<Item = String> + us
 }
 
 /// The components that connect to one of these, or to which one of these connects.
-fn neighbours(plan: &Plan, components: &BTreeSet<String>) -> BTreeSet<String> {
+fn connected_components(plan: &Plan, components: &BTreeSet<String>) -> BTreeSet<String> {
     let of_group = |group: &Name| Some(plan.declared.get(group)?.component.as_str());
     let flows = plan.flows.iter();
     let ends = flows.filter_map(|flow| Some((of_group(&flow.from)?, of_group(&flow.to)?)));

@@ -23,7 +23,7 @@ pub(crate) use self::consent::Consents;
 use self::files::Effects;
 pub(crate) use self::files::of_step;
 pub(crate) use self::setting::{is_danger, of_image, of_settings};
-pub(crate) use self::term::{Edit, Term};
+pub(crate) use self::term::{DangerKey, Edit};
 pub(crate) use self::undeployed::{is_undeployed, remove_outdated_marks};
 use super::renamed::Renamed;
 use super::resized::earlier;
@@ -60,7 +60,7 @@ pub(crate) struct Danger {
     pub(crate) obstacle: Option<Obstacle>,
     pub(crate) allowed: Option<Allowed>,
     /// What a consent has to name.
-    pub(crate) terms: Vec<Term>,
+    pub(crate) terms: Vec<DangerKey>,
 }
 
 impl Danger {
@@ -78,13 +78,13 @@ impl Danger {
     }
 
     /// What it has in common with the same danger on other hosts and targets, and in other clusters.
-    pub(crate) fn anywhere(&self) -> Vec<String> {
+    pub(crate) fn dedup_key(&self) -> Vec<String> {
         let terms = self.terms.iter().map(|term| match term {
-            Term::Effect(text) => text
+            DangerKey::Effect(text) => text
                 .split_once(": ")
                 .map_or(text.as_str(), |(_, rest)| rest)
                 .to_owned(),
-            Term::Setting(_) | Term::Abandoned => self.text.clone(),
+            DangerKey::Setting(_) | DangerKey::Abandoned => self.text.clone(),
         });
         terms.collect()
     }
@@ -122,7 +122,7 @@ impl fmt::Display for Obstacle {
 }
 
 /// The dangers of one cluster.
-pub(crate) struct Endangered {
+pub(crate) struct ClusterDangers {
     /// As in [`Danger::cluster`].
     pub(crate) cluster: String,
     /// The folder of its consents.
@@ -148,17 +148,22 @@ pub(crate) fn dangers(
 
 pub(super) fn with_consents(
     description: &Description,
-    found: Vec<Endangered>,
+    found: Vec<ClusterDangers>,
     consents: &Consents,
 ) -> Vec<Danger> {
     let (mut all, none) = (Vec::new(), Record::default());
-    for mut own in found {
-        if consents.was_undeployed(&own.cluster) {
+    for mut compiled_cluster in found {
+        if consents.was_undeployed(&compiled_cluster.cluster) {
             continue;
         }
-        let record = described(description, &own.cluster).map_or(&none, |own| &own.record);
-        consents.apply(&own.known_as, record, &mut own.dangers);
-        all.extend(own.dangers);
+        let record = described(description, &compiled_cluster.cluster)
+            .map_or(&none, |compiled_cluster| &compiled_cluster.record);
+        consents.apply(
+            &compiled_cluster.known_as,
+            record,
+            &mut compiled_cluster.dangers,
+        );
+        all.extend(compiled_cluster.dangers);
     }
     all
 }
@@ -169,7 +174,7 @@ pub(crate) fn endangered(
     tree: &FileTree,
     comparison: &Comparison,
     renamed: &[Renamed],
-) -> Vec<Endangered> {
+) -> Vec<ClusterDangers> {
     let compose = compose_files(description, tree, comparison);
     endangered_in(description, comparison, renamed, &compose, &BTreeSet::new())
 }
@@ -181,14 +186,14 @@ pub(super) fn endangered_in(
     renamed: &[Renamed],
     compose: &BTreeMap<TreePath, Compose>,
     cleared: &BTreeSet<&str>,
-) -> Vec<Endangered> {
+) -> Vec<ClusterDangers> {
     let earlier = earlier(description, comparison);
     let mut by_cluster: BTreeMap<&str, Vec<&FileDiff>> = BTreeMap::new();
     for diff in &comparison.diffs {
         let cluster = diff.path.as_str().split('/').next().unwrap_or_default();
         by_cluster.entry(cluster).or_default().push(diff);
     }
-    by_cluster.retain(|cluster, _| comparison.had(cluster));
+    by_cluster.retain(|cluster, _| comparison.had_files(cluster));
     let all = by_cluster.into_iter().filter_map(|(cluster, diffs)| {
         let compiled = described(description, cluster);
         let found = match cleared.contains(cluster) {
@@ -199,14 +204,17 @@ pub(super) fn endangered_in(
         let Some(compiled) = compiled else {
             let finding = finding::removed(cluster, &found);
             return has_data
-                .then(|| Endangered::abandoned(cluster, "is no longer described", finding));
+                .then(|| ClusterDangers::abandoned(cluster, "is no longer described", finding));
         };
-        if let Some(renamed) = renamed.iter().find(|own| own.to == cluster && !own.is_kept) {
+        if let Some(renamed) = renamed
+            .iter()
+            .find(|renaming| renaming.to == cluster && !renaming.keeps_name)
+        {
             let finding = finding::started_empty(renamed, &found, description.named.get(cluster));
             let how = format!("is now called {cluster}");
-            return has_data.then(|| Endangered::abandoned(&renamed.from, &how, finding));
+            return has_data.then(|| ClusterDangers::abandoned(&renamed.from, &how, finding));
         }
-        Endangered::of(
+        ClusterDangers::of(
             compiled,
             earlier.get(cluster).map(|(before, _)| before),
             &found,
@@ -220,7 +228,7 @@ fn described<'d>(description: &'d Description, cluster: &str) -> Option<&'d Comp
     all.find(|compiled| compiled.name.as_str() == cluster)
 }
 
-impl Endangered {
+impl ClusterDangers {
     fn of(compiled: &Compiled, before: Option<&Record>, found: &Effects) -> Option<Self> {
         let changes = before.map(|before| before.changes(&compiled.record));
         let changes = changes.unwrap_or_default();
@@ -245,10 +253,13 @@ impl Endangered {
             .chain(causes.iter().copied());
         let cautions = before.map(|before| relocated::cautions(compiled, before));
         let cautions = cautions.unwrap_or_default();
-        let of_data = dangers.iter().any(|own| own.kind == Kind::Data).then(|| {
-            let finding = finding::endangered(cluster, found, &causes, &dangers);
-            cautions.iter().cloned().fold(finding, Diagnostic::note)
-        });
+        let of_data = dangers
+            .iter()
+            .any(|danger| danger.kind == Kind::Data)
+            .then(|| {
+                let finding = finding::endangered(cluster, found, &causes, &dangers);
+                cautions.iter().cloned().fold(finding, Diagnostic::note)
+            });
         let defaults = defaults.iter().filter(|change| is_danger(change));
         let of_defaults = defaults.filter_map(|change| finding::changed_default(cluster, change));
         Some(Self {
@@ -269,7 +280,7 @@ impl Endangered {
             advice: Some("its containers keep running until you stop them".to_owned()),
             obstacle: None,
             allowed: None,
-            terms: vec![Term::Abandoned],
+            terms: vec![DangerKey::Abandoned],
         };
         Self {
             cluster: cluster.to_owned(),
@@ -289,7 +300,7 @@ pub(crate) fn allow<'n>(clusters: impl IntoIterator<Item = &'n str>) -> String {
 }
 
 /// The command that allows dangers of one cluster whose files `gen` has written already.
-pub(crate) fn allow_written(dangers: &[&Danger]) -> String {
+pub(crate) fn allow_generated_command(dangers: &[&Danger]) -> String {
     let mut command = allow(dangers.first().map(|danger| danger.cluster.as_str()));
     for term in BTreeSet::from_iter(dangers.iter().flat_map(|danger| &danger.terms)) {
         command += &format!(" --change {}", quoted(&[&term.to_string()]));

@@ -65,14 +65,14 @@ pub(crate) fn edits(
 }
 
 /// A hunk, and the indices of the sources that have it.
-struct Shared<'s> {
+struct SharedHunk<'s> {
     hunk: &'s Hunk,
     sources: Vec<usize>,
     varies: bool,
 }
 
-fn shared<'s>(sources: &'s [Source<'_>]) -> Vec<Shared<'s>> {
-    let mut all: Vec<Shared<'s>> = Vec::new();
+fn shared<'s>(sources: &'s [Source<'_>]) -> Vec<SharedHunk<'s>> {
+    let mut all: Vec<SharedHunk<'s>> = Vec::new();
     let mut identical = HashMap::new();
     let mut similar: HashMap<_, Vec<usize>> = HashMap::new();
     for (index, source) in sources.iter().enumerate() {
@@ -95,7 +95,7 @@ fn shared<'s>(sources: &'s [Source<'_>]) -> Vec<Shared<'s>> {
             } else {
                 similar.push(all.len());
                 identical.entry((file, hunk)).or_insert(all.len());
-                all.push(Shared {
+                all.push(SharedHunk {
                     hunk,
                     sources: vec![index],
                     varies: false,
@@ -112,9 +112,9 @@ fn is_same(
     (other, of_other): (&Hunk, &Recipient<'_>),
 ) -> bool {
     let mut lines = one.lines.iter().zip(&other.lines);
-    of_one.reads_alike(&one.within, of_other, &other.within)
+    of_one.is_equivalent(&one.within, of_other, &other.within)
         && lines.all(|(line, theirs)| {
-            line[..1] == theirs[..1] && of_one.reads_alike(&line[1..], of_other, &theirs[1..])
+            line[..1] == theirs[..1] && of_one.is_equivalent(&line[1..], of_other, &theirs[1..])
         })
 }
 

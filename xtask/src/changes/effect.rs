@@ -33,7 +33,7 @@ pub(super) struct Line {
     /// The affected services, the cause and the instructions.
     pub(super) text: String,
     /// Whether only a person can do it.
-    pub(super) by_hand: bool,
+    pub(super) is_manual: bool,
 }
 
 impl Line {
@@ -41,7 +41,7 @@ impl Line {
         Self {
             severity,
             text,
-            by_hand: severity == Severity::Procedure,
+            is_manual: severity == Severity::Procedure,
         }
     }
 }
@@ -194,7 +194,7 @@ fn without_hints(text: &str) -> String {
 
 /// Whether a recipe that existed builds something else now: comments build nothing, and members work as well with a program more than they
 /// need.
-pub(super) fn builds_something_else(diff: &FileDiff) -> bool {
+pub(super) fn changes_image(diff: &FileDiff) -> bool {
     let instructions = |text: &Option<String>| -> Vec<String> {
         let lines = text.iter().flat_map(|text| text.lines());
         let lines = lines.filter(|line| !line.starts_with('#'));
@@ -226,7 +226,7 @@ pub(super) fn effects(
     for (path, diff) in files {
         let name = path.rsplit('/').next().unwrap_or(path).to_owned();
         let is_built = name == "Dockerfile" && diff.before.is_some() && diff.after.is_some();
-        if is_built && !builds_something_else(diff) {
+        if is_built && !changes_image(diff) {
             unread.insert((*path).to_owned());
             continue;
         }
@@ -330,7 +330,7 @@ pub(super) fn effects(
         .into_iter()
         .map(|((service, cost), causes)| (service, (cost, causes)));
     let files = by_service.into_iter().flat_map(|(service, costs)| {
-        let costs = together(costs).into_iter();
+        let costs = merge_costs(costs).into_iter();
         costs.map(move |key| (service, key))
     });
     for (service, key) in files.chain(steps) {
@@ -374,7 +374,7 @@ fn without_restart(applied: BTreeMap<&str, BTreeSet<String>>) -> Vec<Line> {
 
 /// Combines the costs of one service. The highest cost covers the others, except costs with their own instructions:
 /// procedures, dangers, and reloads if no cost is higher.
-fn together(mut costs: BTreeMap<Cost, BTreeSet<String>>) -> Vec<(Cost, BTreeSet<String>)> {
+fn merge_costs(mut costs: BTreeMap<Cost, BTreeSet<String>>) -> Vec<(Cost, BTreeSet<String>)> {
     match costs.keys().next_back() {
         None | Some(Cost::Nothing | Cost::Reload(_)) => costs.into_iter().collect(),
         Some(
@@ -417,7 +417,7 @@ pub(super) fn line(cost: &Cost, what: &str, because: &str) -> Line {
     let how = how.map_or_default(|how| format!(": {how}"));
     let line = Line::new(severity, format!("{what}{because}{how}"));
     Line {
-        by_hand: line.by_hand && !matches!(cost, Cost::Steps(_)),
+        is_manual: line.is_manual && !matches!(cost, Cost::Steps(_)),
         ..line
     }
 }

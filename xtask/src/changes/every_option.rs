@@ -23,7 +23,7 @@ use self::case::{Case, Text};
 use super::dedup;
 use super::report::Report;
 use crate::repo::description::Description;
-use crate::repo::sync::{Before, Scope};
+use crate::repo::sync::{Baseline, Scope};
 
 fn number(variable: &str, default: usize) -> usize {
     std::env::var(variable).map_or(default, |text| text.parse().unwrap())
@@ -80,7 +80,7 @@ impl Edit<'_> {
             Some(Description {
                 compiled: vec![compile(cluster).ok()?],
                 named: BTreeMap::new(),
-                scope: Scope::Whole,
+                scope: Scope::All,
             })
         };
         let [old, new] = self.clusters();
@@ -157,8 +157,8 @@ fn an_edit_is_named_with_its_values_or_changes_no_byte() {
             false => edit.is_named_by(&changes),
         };
         if !is_right {
-            let shown = Vec::from_iter(changes.iter().map(ToString::to_string));
-            failures.push(format!("{}: {shown:?}", edit.title()));
+            let display = Vec::from_iter(changes.iter().map(ToString::to_string));
+            failures.push(format!("{}: {display:?}", edit.title()));
         }
     }
     assert!(failures.is_empty(), "{}", failures.join("\n"));
@@ -170,7 +170,7 @@ fn comment(old: &Description, new: &Description) -> String {
         .tree()
         .into_iter()
         .map(|(path, file)| (path, file.text.into_bytes(), file.executable));
-    let comparison = Before::committed(files)
+    let comparison = Baseline::committed(files)
         .compared(&tree, &new.scope)
         .unwrap();
     let report = Report::of(

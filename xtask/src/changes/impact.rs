@@ -6,10 +6,10 @@ use std::collections::BTreeMap;
 use lurus_spec::file_tree::TreePath;
 
 use super::effect::{Line, Severity};
-use super::resized::Earlier;
+use super::resized::PreviousSettings;
 use super::{Compose, by_place, lines_at};
 use crate::repo::sync::FileDiff;
-use crate::system::terminal::{ERROR, GOOD, HEADING, WARNING};
+use crate::system::terminal::{ERROR, HEADING, SUCCESS, WARNING};
 
 mod firewall;
 mod order;
@@ -21,29 +21,29 @@ pub(super) use self::overview::Overview;
 pub(crate) use self::overview::fits;
 
 /// The cost of a change in one place, the most dangerous steps first; or the reason why it is unknown.
-pub(super) struct Price {
+pub(super) struct TargetCost {
     /// The folder from which the services are started.
     pub(super) place: String,
     pub(super) lines: Result<Vec<Line>, String>,
 }
 
 /// The cost of a change, for each place where a cluster runs.
-pub(super) fn prices(
+pub(super) fn costs_by_place(
     compose: &BTreeMap<TreePath, Compose>,
     diffs: &[FileDiff],
-    earlier: &Earlier<'_>,
-) -> Vec<Price> {
+    earlier: &PreviousSettings<'_>,
+) -> Vec<TargetCost> {
     let places = by_place(compose, diffs).into_iter();
-    let prices = places.map(|(place, diffs)| Price {
+    let prices = places.map(|(place, diffs)| TargetCost {
         lines: lines_at(&place, compose, &diffs, earlier).map_err(Clone::clone),
         place,
     });
     prices.collect()
 }
 
-impl Price {
+impl TargetCost {
     /// Whether running services are not affected.
-    pub(super) fn is_nothing(&self) -> bool {
+    pub(super) fn is_empty(&self) -> bool {
         let lines = self.lines.as_ref();
         lines.is_ok_and(|lines| lines.iter().all(|line| line.severity == Severity::Nothing))
     }
@@ -72,7 +72,7 @@ fn row(severity: Severity, text: &str) -> String {
     let style = match severity {
         Severity::Danger | Severity::Removed => ERROR,
         Severity::Procedure | Severity::Recreate | Severity::Restart => WARNING,
-        Severity::Reload | Severity::Apply | Severity::New | Severity::Nothing => GOOD,
+        Severity::Reload | Severity::Apply | Severity::New | Severity::Nothing => SUCCESS,
     };
     format!("{style}{:>11}{style:#}  {text}\n", severity.to_string())
 }

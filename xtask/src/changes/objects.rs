@@ -39,7 +39,7 @@ struct Texts {
     /// `a.conf in ConfigMap a-config`
     named: BTreeSet<String>,
     /// The costs of whole files that change, as their components define them.
-    whole: BTreeSet<Cost>,
+    file_costs: BTreeSet<Cost>,
     /// The costs of single keys in these files, each key as `ttl in a.yml`.
     keys: BTreeMap<Cost, BTreeSet<String>>,
 }
@@ -89,9 +89,9 @@ impl Objects {
     }
 
     /// The steps that need a person.
-    pub(crate) fn by_hand(&self, impact: &Impact) -> Vec<String> {
+    pub(crate) fn manual_steps(&self, impact: &Impact) -> Vec<String> {
         let lines = self.lines(Some(impact)).into_iter();
-        let lines = lines.filter(|line| line.by_hand);
+        let lines = lines.filter(|line| line.is_manual);
         lines.map(|line| line.text).collect()
     }
 
@@ -103,10 +103,12 @@ impl Objects {
     }
 
     /// What a program can do about the changed texts, beyond giving members new pods.
-    pub(crate) fn by_program(&self, impact: &Impact) -> BTreeSet<Steps> {
-        let Texts { whole, keys, .. } = self.texts(impact);
+    pub(crate) fn automatic_steps(&self, impact: &Impact) -> BTreeSet<Steps> {
+        let Texts {
+            file_costs, keys, ..
+        } = self.texts(impact);
         let mut all = BTreeSet::new();
-        for cost in whole.into_iter().chain(keys.into_keys()) {
+        for cost in file_costs.into_iter().chain(keys.into_keys()) {
             if let Cost::Steps(steps) = cost {
                 all.insert(steps);
             }
@@ -120,13 +122,13 @@ impl Objects {
         let impact = impact.unwrap_or(&unknown);
         let texts = self.texts(impact);
         let mut lines = texts.steps(impact);
-        let (mut applied, mut gone) = (Vec::new(), Vec::new());
+        let (mut applied, mut removed) = (Vec::new(), Vec::new());
         let mut all = self.changed.iter();
         let replaces_job = all.any(|((kind, _), change)| kind == "Job" && change.after.is_null());
         for ((kind, name), change) in &self.changed {
             let object = Object { kind, name, change };
             if change.after.is_null() {
-                gone.push(object);
+                removed.push(object);
                 continue;
             }
             let of_object = object.lines(impact, &texts, replaces_job);
@@ -146,7 +148,7 @@ impl Objects {
             }
             lines.push(Line::new(Severity::Apply, text));
         }
-        lines.extend(left(&gone));
+        lines.extend(orphaned(&removed));
         lines
     }
 
@@ -161,17 +163,17 @@ impl Objects {
             let keys = [before, after].into_iter().filter_map(Value::as_object);
             let keys: BTreeSet<&String> = keys.flat_map(serde_json::Map::keys).collect();
             for key in keys.into_iter().filter(|key| before[*key] != after[*key]) {
-                let said = impact.texts.get(key);
-                let text = said.map_or(key, |said| &said.name);
+                let declared = impact.texts.get(key);
+                let text = declared.map_or(key, |declared| &declared.name);
                 texts.named.insert(format!("{text} in {kind} {name}"));
                 // No component reads it any more.
-                let Some(said) = said else { continue };
+                let Some(declared) = declared else { continue };
                 let (before, after) = (before[key].as_str(), after[key].as_str());
-                for (cost, keys) in of_texts(before, after, &said.cost, &said.keys) {
+                for (cost, keys) in of_texts(before, after, &declared.cost, &declared.keys) {
                     if keys.is_empty() {
-                        texts.whole.insert(cost);
+                        texts.file_costs.insert(cost);
                     } else {
-                        let keys = keys.iter().map(|key| format!("{key} in {}", said.name));
+                        let keys = keys.iter().map(|key| format!("{key} in {}", declared.name));
                         texts.keys.entry(cost).or_default().extend(keys);
                     }
                 }
@@ -185,7 +187,7 @@ impl Texts {
     /// The steps that new pods do not cover.
     fn steps(&self, impact: &Impact) -> Vec<Line> {
         let members: Vec<&str> = impact.workloads.iter().map(String::as_str).collect();
-        let whole = self.whole.iter();
+        let whole = self.file_costs.iter();
         let whole = whole.filter(|cost| matches!(cost, Cost::DataDanger(_)));
         let keys = self.keys.iter().filter_map(|(cost, keys)| match cost {
             Cost::Nothing | Cost::Steps(_) | Cost::Procedure(_) | Cost::DataDanger(_) => {
@@ -204,7 +206,7 @@ impl Texts {
     /// The order that the component asks for, which Kubernetes does not follow.
     fn orders(&self) -> Vec<String> {
         let mut orders = Vec::new();
-        for cost in &self.whole {
+        for cost in &self.file_costs {
             let how = match cost {
                 Cost::Procedure(how) => how,
                 Cost::Steps(steps) => &steps.says,
@@ -221,11 +223,11 @@ impl Texts {
 }
 
 /// Objects that are no longer described. Applying the other objects does not delete them.
-fn left(gone: &[Object<'_>]) -> Vec<Line> {
+fn orphaned(removed: &[Object<'_>]) -> Vec<Line> {
     let mut by_space: BTreeMap<Option<&str>, Vec<&Object<'_>>> = BTreeMap::new();
     // Kubernetes deletes a finished job automatically, because the job's definition says so.
-    for object in gone.iter().filter(|object| object.kind != "Job") {
-        by_space.entry(object.space()).or_default().push(object);
+    for object in removed.iter().filter(|object| object.kind != "Job") {
+        by_space.entry(object.namespace()).or_default().push(object);
     }
     let lines = by_space.into_values().map(|objects| {
         let names: Vec<String> = objects.iter().map(ToString::to_string).collect();

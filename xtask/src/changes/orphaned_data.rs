@@ -4,10 +4,10 @@
 
 use lurus_spec::Compiled;
 use lurus_spec::plan::{Plan, Workload};
-use lurus_spec::product::rules::dangers::{has_spare_members, is_disposable};
+use lurus_spec::product::rules::dangers::{is_disposable, is_fully_replicated};
 use lurus_spec::settings::resized::recorded;
 use lurus_spec::settings::{Record, Subject};
-use lurus_spec::targets::{Kept, Target};
+use lurus_spec::targets::{PersistentVolumes, Target};
 
 use super::effect::{Line, Severity};
 use super::relocated::{is_rebuilt, is_routine, relocations};
@@ -17,7 +17,13 @@ use lurus_spec::plan::{Cost, Platform as _, Steps};
 use lurus_spec::targets::hosts::Hosts;
 
 /// The steps for members that a rollout moves away from this place. Their volumes are taken out of `before`.
-fn moves(plan: &Plan, record: &Record, now: &Record, before: &mut Kept, after: &Kept) -> Vec<Line> {
+fn moves(
+    plan: &Plan,
+    record: &Record,
+    now: &Record,
+    before: &mut PersistentVolumes,
+    after: &PersistentVolumes,
+) -> Vec<Line> {
     if before
         .volumes
         .keys()
@@ -31,16 +37,16 @@ fn moves(plan: &Plan, record: &Record, now: &Record, before: &mut Kept, after: &
         .filter(|(_, one)| !after.members.contains(one.name.as_str()));
     let lines = elsewhere.filter_map(|(group, member)| {
         let volumes = group.volumes.iter();
-        let gone = volumes
+        let removed = volumes
             .map(|volume| Workload::volume(member, volume))
             .filter(|volume| {
                 before.volumes.contains_key(volume) && !after.volumes.contains_key(volume)
             });
-        let gone = Vec::from_iter(gone);
-        if gone.is_empty() || !is_routine(plan, record, group, &all) {
+        let removed = Vec::from_iter(removed);
+        if removed.is_empty() || !is_routine(plan, record, group, &all) {
             return None;
         }
-        before.volumes.retain(|volume, _| !gone.contains(volume));
+        before.volumes.retain(|volume, _| !removed.contains(volume));
         let how = match is_rebuilt(plan, group) {
             true => {
                 "it stops here, and gets its data from the other members; \
@@ -67,7 +73,7 @@ fn is_dispensable(plan: &Plan, record: &Record, member: &str) -> bool {
                 && number(group, member).is_some_and(|number| number > group.members.len())
         };
         is_disposable(&kind, name, member)
-            || has_spare_members(&kind) && plan.workloads.iter().any(is_surplus)
+            || is_fully_replicated(&kind) && plan.workloads.iter().any(is_surplus)
     })
 }
 
@@ -83,18 +89,20 @@ pub(super) fn lost(
         return Vec::new();
     }
     let kept = |text: fn(&FileDiff) -> &Option<String>| {
-        let mut all = Kept::default();
+        let mut all = PersistentVolumes::default();
         for diff in diffs {
             let path = diff.path.as_str().splitn(3, '/').nth(2).unwrap_or_default();
             // A file that cannot be read was edited by hand; writing it again repairs it.
-            let kept = text(diff).as_deref().map(|text| target.kept(path, text));
+            let kept = text(diff)
+                .as_deref()
+                .map(|text| target.read_storage(path, text));
             all.extend(kept.and_then(Result::ok).unwrap_or_default());
         }
         all
     };
     let (mut before, after) = (kept(|diff| &diff.before), kept(|diff| &diff.after));
     // A member's first volume replaces none.
-    let Kept {
+    let PersistentVolumes {
         members, volumes, ..
     } = &before;
     let mut stateful = members.clone();
@@ -104,9 +112,9 @@ pub(super) fn lost(
         // Stacks of the development target share volumes, and the file of the owner may be unchanged.
         if !target.is_production() {
             for (workload, member) in plan.members() {
-                let own = workload.volumes.iter();
-                let own = own.map(|volume| Workload::volume(member, volume));
-                for volume in own.filter(|volume| !after.volumes.contains_key(volume)) {
+                let member_volumes = workload.volumes.iter();
+                let member_volumes = member_volumes.map(|volume| Workload::volume(member, volume));
+                for volume in member_volumes.filter(|volume| !after.volumes.contains_key(volume)) {
                     before.volumes.remove(&volume);
                 }
             }
@@ -140,7 +148,7 @@ mod tests {
     use lurus_spec::localization::Words;
     use lurus_spec::model::{Identity, Inventory, TargetFeature};
     use lurus_spec::plan::Plan;
-    use lurus_spec::plan::{Act, Member, Platform};
+    use lurus_spec::plan::{Member, MemberAction, Platform};
     use lurus_spec::targets;
 
     use super::super::effect::texts;
@@ -178,11 +186,11 @@ mod tests {
             "units of the host's own system".into()
         }
 
-        fn start(&self, _plan: &Plan) -> Vec<targets::BookStep> {
+        fn start(&self, _plan: &Plan) -> Vec<targets::RunbookStep> {
             Vec::new()
         }
 
-        fn command(&self, _plan: &Plan, _member: &Member, _act: &Act) -> Option<String> {
+        fn command(&self, _plan: &Plan, _member: &Member, _act: &MemberAction) -> Option<String> {
             None
         }
 
@@ -198,14 +206,14 @@ mod tests {
             FileTree::default()
         }
 
-        fn kept(&self, _path: &str, text: &str) -> Result<Kept, String> {
-            let mut kept = Kept::default();
+        fn read_storage(&self, _path: &str, text: &str) -> Result<PersistentVolumes, String> {
+            let mut stored = PersistentVolumes::default();
             for (member, volume) in text.lines().filter_map(|line| line.split_once(' ')) {
-                kept.members.insert(member.to_owned());
+                stored.members.insert(member.to_owned());
                 let users = BTreeSet::from([member.to_owned()]);
-                kept.volumes.insert(volume.to_owned(), users);
+                stored.volumes.insert(volume.to_owned(), users);
             }
-            Ok(kept)
+            Ok(stored)
         }
     }
 

@@ -87,12 +87,12 @@ pub(crate) struct Work<'p> {
     pub(crate) opened: Vec<String>,
     pub(crate) set_ups: Vec<SetUp>,
     /// The settings that [`Phase::Vacate`] changes before any member stops.
-    pub(crate) before_departures: Vec<Turn<'p>>,
+    pub(crate) before_departures: Vec<UpdateStep<'p>>,
     /// The turns of [`Phase::AnnounceAddresses`].
-    pub(crate) announcements: Vec<Turn<'p>>,
+    pub(crate) announcements: Vec<UpdateStep<'p>>,
     pub(crate) fenced: Vec<String>,
     /// Those of [`Phase::UpdateComponents`].
-    pub(crate) turns: Vec<Turn<'p>>,
+    pub(crate) batches: Vec<UpdateStep<'p>>,
     pub(crate) closed: Vec<String>,
     /// The hosts that get other addresses. No phase does that: it is a procedure of the runbook.
     pub(crate) readdressed: Vec<String>,
@@ -107,7 +107,7 @@ pub(crate) struct SetUp {
 
 /// One part of the update of a component.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Turn<'p> {
+pub(crate) struct UpdateStep<'p> {
     pub(crate) component: &'p Name,
     pub(crate) update: Update,
     /// The hosts with members that get new containers, and the names of these.
@@ -130,7 +130,7 @@ pub(crate) enum Update {
     Restart,
 }
 
-impl<'p> Turn<'p> {
+impl<'p> UpdateStep<'p> {
     /// Without any member or command.
     pub(crate) fn new(component: &'p Name, update: Update) -> Self {
         Self {
@@ -157,7 +157,7 @@ impl<'p> Turn<'p> {
         update: Update,
         is_meant: impl Fn(&str, &str) -> bool,
     ) -> Self {
-        let hosts = plan.placed(component).into_iter();
+        let hosts = plan.members_by_host(component).into_iter();
         let hosts = hosts.filter_map(|(host, members)| {
             let members = members.iter().map(|member| member.name.as_str());
             let meant = members.filter(|member| is_meant(host.as_str(), member));

@@ -6,25 +6,26 @@ use lurus_spec::literal::Name;
 use lurus_spec::plan::{Plan, Workload};
 use lurus_spec::settings::Record;
 
-use super::phases::{Turn, Update};
+use super::phases::{Update, UpdateStep};
 
 /// Moves their reloads before the start of each store that has more members `now` than in one of the `earlier` descriptions.
 pub(crate) fn proxies_first<'r>(
     plan: &Plan,
     now: &Record,
     earlier: impl Iterator<Item = &'r Record> + Clone,
-    turns: &mut [Turn<'_>],
+    batches: &mut [UpdateStep<'_>],
 ) {
     for store in plan.workloads.iter().filter(|group| group.leads.is_some()) {
         let mut sizes = earlier.clone().map(|record| record.members_of(store));
         let smaller = 1..now.members_of(store);
-        let starts = |turn: &Turn<'_>| turn.starts_members() && *turn.component == store.component;
+        let starts =
+            |batch: &UpdateStep<'_>| batch.starts_members() && *batch.component == store.component;
         if sizes.any(|size| smaller.contains(&size))
-            && let Some(start) = turns.iter().position(starts)
+            && let Some(start) = batches.iter().position(starts)
         {
             let proxies = BTreeSet::from_iter(clients(plan, store).map(|one| &one.component));
-            turns[start..].sort_by_key(|turn| {
-                turn.update != Update::Reload || !proxies.contains(turn.component)
+            batches[start..].sort_by_key(|batch| {
+                batch.update != Update::Reload || !proxies.contains(batch.component)
             });
         }
     }
@@ -53,5 +54,5 @@ fn clients<'p>(plan: &'p Plan, store: &'p Workload) -> impl Iterator<Item = &'p 
 /// Whether the check of a component is about the others.
 pub(crate) fn watches(plan: &Plan, component: &Name) -> bool {
     let mut order = plan.order.iter();
-    order.any(|turn| turn.watches && turn.component == *component)
+    order.any(|start_step| start_step.watches && start_step.component == *component)
 }

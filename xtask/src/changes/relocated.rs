@@ -6,7 +6,7 @@ use std::fmt;
 use lurus_spec::Compiled;
 use lurus_spec::literal::Name;
 use lurus_spec::plan::{Member, Plan, Platform as _, Transfer, Workload};
-use lurus_spec::settings::pinned_members::held_on;
+use lurus_spec::settings::pinned_members::pinned_host;
 use lurus_spec::settings::{Change, Record, Subject};
 use lurus_spec::targets::hosts::Hosts;
 
@@ -51,7 +51,7 @@ pub(crate) fn relocations<'p>(
         .members()
         .filter(|(workload, member)| !workload.volumes.is_empty() && is_numbered(workload, member));
     let found = numbered.filter_map(|(workload, member)| {
-        let held = |record| held_on(record, &workload.component, &member.name);
+        let held = |record| pinned_host(record, &workload.component, &member.name);
         let from = match held(before).or(held(now)) {
             Some(host) => Some(host).filter(|host| *host != member.host.as_str())?,
             None => changes

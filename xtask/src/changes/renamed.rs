@@ -12,7 +12,7 @@ use lurus_spec::settings::{NAME, Record, Subject};
 use lurus_spec::targets::hosts::Hosts;
 
 use crate::repo::description::Description;
-use crate::repo::sync::Before;
+use crate::repo::sync::Baseline;
 
 /// A cluster that was renamed.
 #[derive(Debug, PartialEq, Eq)]
@@ -22,33 +22,33 @@ pub(crate) struct Renamed {
     /// The name on the machines, under which its data is found.
     pub(crate) known_as: String,
     /// Whether the description keeps that name on the machines.
-    pub(crate) is_kept: bool,
+    pub(crate) keeps_name: bool,
 }
 
 /// Finds renamed clusters and hosts, and treats the old files of each as files of its new name.
-pub(crate) fn follow(before: &mut Before, description: &Description) -> Vec<Renamed> {
+pub(crate) fn follow(before: &mut Baseline, description: &Description) -> Vec<Renamed> {
     let clusters = before.clusters();
-    let mut gone: Vec<String> = clusters.iter().map(ToString::to_string).collect();
-    gone.retain(|name| !description.named.contains_key(name));
+    let mut removed: Vec<String> = clusters.iter().map(ToString::to_string).collect();
+    removed.retain(|name| !description.named.contains_key(name));
     let is_new = |compiled: &&Compiled| !clusters.contains(compiled.name.as_str());
     let mut new: Vec<&Compiled> = description.compiled.iter().filter(is_new).collect();
     let mut all = Vec::new();
-    for from in gone {
+    for from in removed {
         let Some(text) = before.text(&format!("{from}/{NAME}")) else {
             continue;
         };
         let record = Record::parse(&text);
         let known_as = record.known_as().unwrap_or(&from);
         let scored = new.iter().enumerate().filter_map(|(at, compiled)| {
-            let is_kept = compiled.known_as() == known_as;
-            let likeness = alike(&record, &compiled.record);
-            (is_kept || likeness.is_some()).then_some((is_kept, likeness, at))
+            let keeps_name = compiled.known_as() == known_as;
+            let likeness = similarity(&record, &compiled.record);
+            (keeps_name || likeness.is_some()).then_some((keeps_name, likeness, at))
         });
-        if let Some((is_kept, _, at)) = scored.max() {
+        if let Some((keeps_name, _, at)) = scored.max() {
             all.push(Renamed {
                 to: new.remove(at).name.to_string(),
                 known_as: known_as.to_owned(),
-                is_kept,
+                keeps_name,
                 from,
             });
         }
@@ -70,7 +70,7 @@ pub(crate) fn follow(before: &mut Before, description: &Description) -> Vec<Rena
 }
 
 /// The number of hosts and components that two descriptions share; `None` unless they share most of both.
-fn alike(one: &Record, other: &Record) -> Option<usize> {
+fn similarity(one: &Record, other: &Record) -> Option<usize> {
     let names = |record: &Record, is_host: bool| -> BTreeSet<Subject> {
         let subjects = record.subjects();
         let wanted = subjects.filter(|subject| match is_host {
@@ -104,13 +104,13 @@ mod tests {
             Record::parse(&hosts.chain(components).collect::<String>())
         };
         let shop = record(&["a", "b", "c"], &["pg", "redis", "nats"]);
-        assert_eq!(alike(&shop, &shop), Some(6));
+        assert_eq!(similarity(&shop, &shop), Some(6));
         let grown = record(&["a", "b", "c", "d"], &["pg", "redis"]);
-        assert_eq!(alike(&shop, &grown), Some(5));
+        assert_eq!(similarity(&shop, &grown), Some(5));
         // Another team on its own hosts, and another cluster on the same hosts.
         let others = record(&["x", "y", "z"], &["pg", "redis", "nats"]);
-        assert_eq!(alike(&shop, &others), None);
+        assert_eq!(similarity(&shop, &others), None);
         let beside = record(&["a", "b", "c"], &["clickhouse", "grafana", "nats"]);
-        assert_eq!(alike(&shop, &beside), None);
+        assert_eq!(similarity(&shop, &beside), None);
     }
 }

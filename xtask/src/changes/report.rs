@@ -18,14 +18,14 @@ use lurus_spec::targets::TARGETS;
 use lurus_spec::targets::hosts::Hosts;
 use serde::Serialize;
 
-pub(crate) use self::comment::LONGEST_COMMENT;
+pub(crate) use self::comment::MAX_COMMENT_BYTES;
 use super::cause::unexplained;
 use super::danger::{Consents, Danger, endangered_in, with_consents};
 use super::effect::Severity;
-use super::impact::{Price, disturbance, orders, prices};
+use super::impact::{TargetCost, costs_by_place, disturbance, orders};
 use super::renamed::Renamed;
 use super::resized::earlier;
-use super::{Disturbance, by_hand, compose_at, compose_files, folder, new_secrets};
+use super::{Disturbance, compose_at, compose_files, folder, manual_steps, new_secrets};
 use crate::repo::description::Description;
 use crate::repo::sync::{Comparison, FileDiff};
 
@@ -38,7 +38,7 @@ pub(crate) struct Report {
     other_consents: Vec<String>,
     /// The [changes of sealed secrets](super::sealed::changes).
     sealed: Vec<String>,
-    prices: Vec<Price>,
+    costs: Vec<TargetCost>,
     orders: String,
     /// Whether the comparison is with a commit, so that `gen` may have written the files already.
     pub(crate) has_base: bool,
@@ -53,9 +53,9 @@ struct ClusterReport {
     state: State,
     guarantees: Vec<guarantees::Change>,
     /// What users will feel of a rollout on hosts; `None` if the cluster has not run there.
-    felt: Option<Vec<String>>,
+    user_impact: Option<Vec<String>>,
     /// The steps that a rollout on hosts leaves to the operator.
-    by_hand: BTreeSet<String>,
+    manual_steps: BTreeSet<String>,
     /// Whether the earlier files have no guarantees to compare with.
     lacks_guarantees: bool,
     /// The changes that a revert does not undo, each with the reason.
@@ -125,23 +125,24 @@ impl Report {
                         .get(Hosts.name())
                         .filter(|_| cluster.state != State::Added)
                     {
-                        cluster.felt = Some(felt(
+                        cluster.user_impact = Some(felt(
                             plan,
                             &disturbance(compiled, plan, &compose, comparison),
                         ));
-                        cluster.by_hand = by_hand(description, &compose, comparison, &place);
+                        cluster.manual_steps =
+                            manual_steps(description, &compose, comparison, &place);
                     }
                 }
                 None => cluster.state = State::Removed,
             }
             cluster
         });
-        let prices = prices(
+        let costs = costs_by_place(
             &compose,
             &comparison.diffs,
             &earlier(description, comparison),
         );
-        for price in &prices {
+        for price in &costs {
             let mut lines = price.lines.iter().flatten();
             if lines.any(|line| line.severity == Severity::Danger) {
                 cleared.remove(price.place.split('/').next().unwrap_or_default());
@@ -151,10 +152,10 @@ impl Report {
         let dangers = with_consents(description, found, consents);
         Self {
             clusters: clusters.collect(),
-            other_consents: consents.beyond(&dangers),
+            other_consents: consents.unused(&dangers),
             dangers,
             sealed,
-            prices,
+            costs,
             has_base: false,
             orders: orders(description, &compose, comparison),
             fresh: fresh.map(str::to_owned).collect(),
@@ -187,7 +188,7 @@ impl ClusterReport {
         let recorded = comparison.before(&format!("{}/{}", self.name, settings::NAME));
         self.state = match recorded {
             Some(_) => State::Changed,
-            None if comparison.had(&self.name) => State::Unknown,
+            None if comparison.had_files(&self.name) => State::Unknown,
             None => State::Added,
         };
         if self.state == State::Unknown {
@@ -205,7 +206,7 @@ impl ClusterReport {
             self.unexplained =
                 unexplained(compiled, &self.settings, diffs, &comparison.changes.edited);
             for change in old.changes(new) {
-                if let Some(why) = new.no_way_back(&change) {
+                if let Some(why) = new.irreversible_reason(&change) {
                     self.irreversible.push(format!("{change}: {why}"));
                 }
             }

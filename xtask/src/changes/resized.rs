@@ -7,7 +7,7 @@ use lurus_spec::Compiled;
 use lurus_spec::plan::{Cost, Plan, Steps, Workload};
 use lurus_spec::settings::resized::recorded;
 use lurus_spec::settings::{NAME, Record, Subject};
-use lurus_spec::targets::Kept;
+use lurus_spec::targets::PersistentVolumes;
 
 use super::effect::{Line, line, ranges};
 use super::relocated::relocations;
@@ -15,9 +15,12 @@ use crate::repo::description::Description;
 use crate::repo::sync::Comparison;
 
 /// The earlier settings of each cluster that was described before, with the cluster as it is described now.
-pub(super) type Earlier<'d> = BTreeMap<&'d str, (Record, &'d Compiled)>;
+pub(super) type PreviousSettings<'d> = BTreeMap<&'d str, (Record, &'d Compiled)>;
 
-pub(super) fn earlier<'d>(description: &'d Description, comparison: &Comparison) -> Earlier<'d> {
+pub(super) fn earlier<'d>(
+    description: &'d Description,
+    comparison: &Comparison,
+) -> PreviousSettings<'d> {
     let all = description.compiled.iter().filter_map(|compiled| {
         let before = comparison.before(&format!("{}/{NAME}", compiled.name))?;
         Some((compiled.name.as_str(), (Record::parse(&before), compiled)))
@@ -31,8 +34,8 @@ pub(super) fn resized(
     record: &Record,
     on_hosts: Option<&Record>,
     plan: &Plan,
-    before: &mut Kept,
-    after: &Kept,
+    before: &mut PersistentVolumes,
+    after: &PersistentVolumes,
 ) -> Vec<Line> {
     let mut steps: BTreeMap<(Cost, &str), Vec<String>> = BTreeMap::new();
     for workload in &plan.workloads {
@@ -53,7 +56,7 @@ pub(super) fn resized(
             of_cost.extend(new.values().copied().map(name));
         }
         for (volume, number) in numbers(workload, before, after) {
-            if let Some(cost) = record.left(workload, number).map(by_rollout) {
+            if let Some(cost) = record.removal_cost(workload, number).map(by_rollout) {
                 before.volumes.remove(&volume);
                 let of_cost = steps.entry((cost, " (no longer described)")).or_default();
                 of_cost.push(name(number));
@@ -79,13 +82,18 @@ fn are_replacements(plan: &Plan, before: &Record, now: &Record, group: &Workload
 fn first_peers(record: &Record, plan: &Plan, workload: &Workload) -> Option<Cost> {
     workload.membership.list.as_ref()?;
     let was_alone = !recorded(record, &Subject::Cluster, "without_failover").is_empty();
-    let says = "on hosts, `rollout` joins one member at a time; started together by Compose, they would form a second, empty cluster";
-    (was_alone && plan.own_network.is_none()).then(|| Cost::Steps(Steps::renewed(says.into())))
+    let expected = "on hosts, `rollout` joins one member at a time; started together by Compose, they would form a second, empty cluster";
+    (was_alone && plan.member_network.is_none())
+        .then(|| Cost::Steps(Steps::renewed(expected.into())))
 }
 
 /// The volumes that only these files have, each with the number of the member of a workload that owns it, where that member is not
 /// in the others either.
-fn numbers(workload: &Workload, these: &Kept, others: &Kept) -> BTreeMap<String, usize> {
+fn numbers(
+    workload: &Workload,
+    these: &PersistentVolumes,
+    others: &PersistentVolumes,
+) -> BTreeMap<String, usize> {
     let volumes = these.volumes.iter();
     let only_here = volumes.filter(|(volume, _)| !others.volumes.contains_key(*volume));
     let owned = only_here.filter_map(|(volume, users)| {
@@ -120,27 +128,31 @@ mod tests {
     use super::*;
 
     /// What the volumes of these members were, or are.
-    fn kept(members: &[&str]) -> Kept {
+    fn volumes_of(members: &[&str]) -> PersistentVolumes {
         let members = members.iter().map(|member| (*member).to_owned());
         let members: BTreeSet<String> = members.collect();
         let volume = |member: &String| (format!("{member}-data"), BTreeSet::from([member.clone()]));
-        Kept {
+        PersistentVolumes {
             volumes: members.iter().map(volume).collect(),
             members,
-            ..Kept::default()
+            ..PersistentVolumes::default()
         }
     }
 
     /// The steps where the earlier description of `minimal` said something else, and the volumes that are still missed.
-    fn steps(said: &[(&str, &str)], before: &[&str], after: &[&str]) -> (Vec<String>, usize) {
+    fn steps(
+        record_values: &[(&str, &str)],
+        before: &[&str],
+        after: &[&str],
+    ) -> (Vec<String>, usize) {
         let compiled = crate::fixture::minimal();
-        let text = said
+        let text = record_values
             .iter()
             .fold(compiled.record.to_string(), |text, (now, before)| {
                 assert!(text.contains(now), "{now} is not in {text}");
                 text.replace(now, before)
             });
-        let (mut before, after) = (kept(before), kept(after));
+        let (mut before, after) = (volumes_of(before), volumes_of(after));
         let plan = &compiled.plans[Hosts.name()];
         let lines = resized(&Record::parse(&text), None, plan, &mut before, &after);
         // Up to the first colon: the rest is in the words of the component.
@@ -154,11 +166,11 @@ mod tests {
     #[test]
     fn members_that_vote_leave_as_long_as_the_rest_is_a_majority() {
         let five = "etcd on = \"node-1, node-2, node-3, a, b\"";
-        let said = [("etcd on = \"node-1, node-2, node-3\"", five)];
-        let (lines, lost) = steps(&said, &["etcd-4", "etcd-5"], &[]);
+        let record_values = [("etcd on = \"node-1, node-2, node-3\"", five)];
+        let (lines, lost) = steps(&record_values, &["etcd-4", "etcd-5"], &[]);
         let expected = "procedure: etcd-4, etcd-5 (no longer described)";
         assert_eq!((lines, lost), (vec![expected.to_owned()], 0));
-        let (lines, _) = steps(&said, &["etcd-6", "etcd-7"], &[]);
+        let (lines, _) = steps(&record_values, &["etcd-6", "etcd-7"], &[]);
         assert_eq!(lines, ["danger: etcd-6, etcd-7 (no longer described)"]);
     }
 
@@ -166,27 +178,27 @@ mod tests {
     fn a_majority_does_not_join_at_once() {
         let of = |hosts: &str| {
             let before = format!("etcd on = \"{hosts}\"");
-            let said = [("etcd on = \"node-1, node-2, node-3\"", before.as_str())];
-            steps(&said, &[], &["etcd-3"]).0
+            let record_values = [("etcd on = \"node-1, node-2, node-3\"", before.as_str())];
+            steps(&record_values, &[], &["etcd-3"]).0
         };
         assert_eq!(of("node-1, node-2"), ["procedure: etcd-3 (new)"]);
         assert_eq!(of("node-1"), ["danger: etcd-3 (new)"]);
         let alone = "etcd on = \"node-1\"\ncluster without_failover = \"true\"";
-        let said = [("etcd on = \"node-1, node-2, node-3\"", alone)];
+        let record_values = [("etcd on = \"node-1, node-2, node-3\"", alone)];
         assert_eq!(
-            steps(&said, &[], &["etcd-3"]).0,
+            steps(&record_values, &[], &["etcd-3"]).0,
             ["procedure: etcd-3 (new)"]
         );
     }
 
     #[test]
     fn members_with_data_of_their_own_leave_once_they_gave_it_away() {
-        let gone = ["redis-7", "redis-8"];
-        let (lines, _) = steps(&[], &gone, &[]);
+        let removed = ["redis-7", "redis-8"];
+        let (lines, _) = steps(&[], &removed, &[]);
         assert_eq!(lines, ["danger: redis-7, redis-8 (no longer described)"]);
         let emptied = "redis shards = \"3\"\ncomponent redis emptied = \"1\"";
-        let said = [("redis shards = \"3\"", emptied)];
-        let (lines, lost) = steps(&said, &gone, &[]);
+        let record_values = [("redis shards = \"3\"", emptied)];
+        let (lines, lost) = steps(&record_values, &removed, &[]);
         let expected = "procedure: redis-7, redis-8 (no longer described)";
         assert_eq!((lines, lost), (vec![expected.to_owned()], 0));
     }

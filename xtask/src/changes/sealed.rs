@@ -41,8 +41,9 @@ pub(crate) fn changes(
             let (old, new) = (readers(old), readers(new));
             for (what, these, others) in [("added", &new, &old), ("removed", &old, &new)] {
                 let readers = these.difference(others);
-                lines
-                    .extend(readers.map(|one| format!("{cluster}: reader {what}: {}", shown(one))));
+                lines.extend(
+                    readers.map(|one| format!("{cluster}: reader {what}: {}", abbreviate_key(one))),
+                );
             }
         } else if matches!(Utf8Path::new(name).extension(), Some("age" | "pub")) {
             let what = match (old, new) {
@@ -86,7 +87,7 @@ fn readers(file: Option<&Vec<u8>>) -> BTreeSet<Vec<String>> {
 }
 
 /// The line with only the end of its key, which shows a new key under an old name.
-fn shown(words: &[String]) -> String {
+fn abbreviate_key(words: &[String]) -> String {
     const SHORTEST_KEY: usize = 60;
     const END: usize = 16;
     let words = words
@@ -100,7 +101,7 @@ fn shown(words: &[String]) -> String {
 
 /// The names. A renewal changes dozens of certificates, so many files in one folder of `provided/` are counted.
 fn listed(names: &[&str]) -> Vec<String> {
-    const MOST: usize = 4;
+    const MAX_LISTED: usize = 4;
     let mut folders = BTreeMap::<_, Vec<String>>::new();
     for name in names {
         let end = name.match_indices('/').nth(1);
@@ -110,7 +111,7 @@ fn listed(names: &[&str]) -> Vec<String> {
     let listed = folders
         .into_iter()
         .flat_map(|(folder, names)| match names.len() {
-            ..=MOST => names,
+            ..=MAX_LISTED => names,
             many => vec![format!("{} in {folder}", count(many, "file"))],
         });
     listed.collect()

@@ -2,7 +2,7 @@
 
 use clap::Args;
 
-use crate::operations::members::{Running, Where};
+use crate::operations::members::{ClusterTarget, RunningCluster};
 use crate::operations::procedure::{Approval, Request, Run};
 use crate::repo::workspace::Workspace;
 use crate::system::format::Format;
@@ -19,7 +19,7 @@ Examples:
   cargo xtask backup shop --test       restore to a scratch directory, and read everything")]
 pub(crate) struct Arguments {
     #[command(flatten)]
-    place: Where,
+    place: ClusterTarget,
     /// A component that is backed up, or the off-site copy, such as `backups-offsite` [default: all of them]
     store: Option<String>,
     /// List the backups
@@ -38,7 +38,7 @@ pub(crate) struct Arguments {
 }
 
 pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdict, Failure> {
-    let cluster = Running::open(workspace, &arguments.place)?;
+    let cluster = RunningCluster::open(workspace, &arguments.place)?;
     let (verb, noun) = match (arguments.list, arguments.test) {
         (true, _) => ("backup-list", "backup"),
         (_, true) => ("backup-test", "restore test"),
@@ -49,8 +49,8 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         .option("message-format", format);
     noun.clone_into(&mut request.noun);
     let mut failures = Vec::new();
-    for own in request.candidates(&cluster.plan)? {
-        request.subject = Some(own.subject.clone());
+    for automation in request.candidates(&cluster.plan)? {
+        request.subject = Some(automation.subject.clone());
         match Run::new(workspace, &cluster, &request)?
             .carry_out(&Approval::new(arguments.plan, true))
         {
@@ -63,5 +63,5 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     for why in &failures {
         eprint(&format!("{ERROR}error:{ERROR:#} {why}\n"));
     }
-    Ok(Verdict::fine_if(failures.is_empty()))
+    Ok(Verdict::ok_if(failures.is_empty()))
 }

@@ -6,17 +6,17 @@ use clap::Args;
 use lurus_spec::Compiled;
 use lurus_spec::check::check_accepted;
 use lurus_spec::model::Accepted;
-use lurus_spec::plan::client_access::Unreachable;
+use lurus_spec::plan::client_access::UnreachableStore;
 use lurus_spec::report::json::{Package, messages};
 use lurus_spec::report::{Code, Diagnostic};
 
 use crate::repo::cargo::{Metadata, no_cargo};
-use crate::repo::description::{clusters, found, judge_in, rules, summary};
+use crate::repo::description::{check_and_compile_in, clusters, found, rules, summary};
 use crate::repo::workspace::Workspace;
 use crate::secrets::sealed;
 use crate::system::format::Format;
 use crate::system::outcome::{Failure, Verdict};
-use crate::system::terminal::{ERROR, GOOD, WARNING, count, eprint, print};
+use crate::system::terminal::{ERROR, SUCCESS, WARNING, count, eprint, print};
 
 /// Check the clusters and print every finding
 #[derive(Args)]
@@ -54,10 +54,13 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     let named = clusters(workspace, arguments.cluster.as_deref())?;
     // Some rules compare a cluster with the others.
     let clusters = clusters(workspace, None)?;
-    let mut judged = judge_in(workspace, &clusters);
-    judged.retain(|(cluster, ..)| named.iter().any(|one| one.name.value == cluster.name.value));
-    let mut found = found(&judged);
-    let compiled: Vec<&Compiled> = judged.iter().filter_map(|(.., one)| one.as_ref()).collect();
+    let mut validated = check_and_compile_in(workspace, &clusters);
+    validated.retain(|(cluster, ..)| named.iter().any(|one| one.name.value == cluster.name.value));
+    let mut found = found(&validated);
+    let compiled: Vec<&Compiled> = validated
+        .iter()
+        .filter_map(|(.., one)| one.as_ref())
+        .collect();
     // Clusters may share an `.accept(…)`, so only the warnings of all of them show that it is unused.
     if compiled.len() == clusters.len() {
         let accepted: Vec<_> = compiled.iter().map(|one| &one.accepted[..]).collect();
@@ -77,16 +80,18 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     match arguments.message_format {
         Format::Human => {
             workspace.draw(&found);
-            for (cluster, report, _) in &judged {
+            for (cluster, report, _) in &validated {
                 eprint(&summary(cluster, report).unwrap_or_default());
             }
-            for (cluster, _, compiled) in &judged {
+            for (cluster, _, compiled) in &validated {
                 let compiled = compiled.as_ref().filter(|_| !cluster.development);
                 eprint(&compiled.map_or_default(unreachable));
             }
             if found.is_empty() && of_secrets.is_empty() {
-                let checked = count(judged.len(), "cluster");
-                print(&format!("{GOOD}fine:{GOOD:#} {checked}, no findings\n"))?;
+                let checked = count(validated.len(), "cluster");
+                print(&format!(
+                    "{SUCCESS}fine:{SUCCESS:#} {checked}, no findings\n"
+                ))?;
             }
         }
         Format::Json => {
@@ -118,8 +123,8 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
             count(warnings, "warning")
         ));
     }
-    let is_refused = judged.iter().any(|(_, report, _)| report.has_errors());
-    Ok(Verdict::fine_if(
+    let is_refused = validated.iter().any(|(_, report, _)| report.has_errors());
+    Ok(Verdict::ok_if(
         is_sound && !is_refused && !is_denied && of_secrets.is_empty(),
     ))
 }
@@ -128,10 +133,10 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
 fn unreachable(compiled: &Compiled) -> String {
     let plan = compiled.plans.values().next();
     let stores = plan.iter().flat_map(|plan| &plan.unreachable_stores);
-    let notes = stores.map(|Unreachable { store, entrance, .. }| {
+    let notes = stores.map(|UnreachableStore { store, entry_point, .. }| {
         format!(
             "{WARNING}note:{WARNING:#} {}: no client can connect to `{store}`; give a service its address, \
-             or admit clients on other machines with `.open_to(\"10.9.0.0/24\")` on `{entrance}`\n",
+             or admit clients on other machines with `.open_to(\"10.9.0.0/24\")` on `{entry_point}`\n",
             compiled.name
         )
     });
@@ -142,9 +147,9 @@ fn unreachable(compiled: &Compiled) -> String {
 fn accepted(compiled: &Compiled) -> impl Iterator<Item = Diagnostic> {
     compiled.accepted.iter().flat_map(|acceptance| {
         let Accepted { reason, origin, .. } = &acceptance.accepted;
-        let said = format!("accepted: {reason}");
+        let message = format!("accepted: {reason}");
         let warnings = acceptance.warnings.iter().cloned();
-        warnings.map(move |warning| warning.secondary(origin.clone(), said.clone()))
+        warnings.map(move |warning| warning.secondary(origin.clone(), message.clone()))
     })
 }
 

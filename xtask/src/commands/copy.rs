@@ -5,7 +5,7 @@ use clap::{ArgGroup, Args};
 use fs_err as fs;
 use lurus_spec::targets::hosts::quoted;
 
-use crate::operations::members::{Running, Where};
+use crate::operations::members::{ClusterTarget, RunningCluster};
 use crate::operations::procedure::{Approval, Request, Run};
 use crate::repo::description::clusters;
 use crate::repo::workspace::Workspace;
@@ -13,7 +13,7 @@ use crate::system::outcome::{Failure, Verdict};
 use crate::system::target::On;
 
 /// The SQL is an argument of a process, after it has been quoted for several shells.
-const MOST_SQL: usize = 30_000;
+const MAX_SQL_BYTES: usize = 30_000;
 
 /// Copy a database to another cluster or to this machine, and scrub it on the way
 #[derive(Args)]
@@ -59,15 +59,15 @@ pub(crate) struct Arguments {
 }
 
 pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdict, Failure> {
-    let from = Where {
+    let from = ClusterTarget {
         cluster: arguments.source.clone(),
         on: arguments.on,
     };
     let to = arguments.destination(workspace)?;
     let scrub = arguments.scrub.as_deref().map(scrubbing_sql).transpose()?;
     let (source, destination) = (
-        Running::open(workspace, &from)?,
-        Running::open(workspace, &to)?,
+        RunningCluster::open(workspace, &from)?,
+        RunningCluster::open(workspace, &to)?,
     );
     let request = |verb, cluster| {
         Request::new("copy", verb, cluster, arguments.store.as_deref())
@@ -84,7 +84,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
 
 impl Arguments {
     /// Refuses what two swapped or repeated arguments would mean.
-    fn destination(&self, workspace: &Workspace) -> Result<Where, Failure> {
+    fn destination(&self, workspace: &Workspace) -> Result<ClusterTarget, Failure> {
         let refuse = |why: String| Err(Failure::Usage(format!("nothing was changed: {why}")));
         let (source, destination) = (&self.source, &self.destination);
         let (cluster, on) = match (destination.as_str(), self.destination_on) {
@@ -103,14 +103,14 @@ impl Arguments {
                 "this would overwrite {destination}, which is not marked with `.disposable()`. The source comes first: did you mean `cargo xtask copy {destination} {source}`? If not, add `--overwrite-production`"
             ));
         }
-        Ok(Where {
+        Ok(ClusterTarget {
             cluster: cluster.clone(),
             on,
         })
     }
 
     fn typed(&self) -> String {
-        let mut words = vec![
+        let mut args = vec![
             "cargo",
             "xtask",
             "copy",
@@ -125,20 +125,20 @@ impl Arguments {
             ("--database", self.database.as_deref()),
             ("--scrub", self.scrub.as_deref().map(Utf8Path::as_str)),
         ];
-        words.extend(
+        args.extend(
             options
                 .into_iter()
                 .filter_map(|(name, value)| Some([name, value?]))
                 .flatten(),
         );
         let emptied = self.without_rows.iter();
-        words.extend(emptied.flat_map(|table| ["--without-rows", table]));
-        words.extend(self.no_scrub.then_some("--no-scrub"));
-        words.extend(
+        args.extend(emptied.flat_map(|table| ["--without-rows", table]));
+        args.extend(self.no_scrub.then_some("--no-scrub"));
+        args.extend(
             self.overwrite_production
                 .then_some("--overwrite-production"),
         );
-        quoted(&words)
+        quoted(&args)
     }
 }
 
@@ -148,9 +148,9 @@ fn scrubbing_sql(file: &Utf8Path) -> Result<String, Failure> {
         0 => Err(Failure::Usage(format!(
             "{file} is empty: to copy the data as it is, use `--no-scrub`"
         ))),
-        1..=MOST_SQL => Ok(sql),
+        1..=MAX_SQL_BYTES => Ok(sql),
         _ => Err(Failure::Usage(format!(
-            "{file} has more than {MOST_SQL} bytes: put its statements into a procedure of the database, and call that"
+            "{file} has more than {MAX_SQL_BYTES} bytes: put its statements into a procedure of the database, and call that"
         ))),
     }
 }

@@ -7,17 +7,17 @@ use lurus_spec::Compiled;
 
 use crate::changes::danger::Consents;
 use crate::changes::dedup::{self, Edit};
-use crate::changes::report::{LONGEST_COMMENT, Report};
+use crate::changes::report::{MAX_COMMENT_BYTES, Report};
 use crate::changes::{fits, renamed, sealed};
 use crate::repo::commit::Commit;
 use crate::repo::description::{self, Warnings};
-use crate::repo::sync::{Before, FileDiff};
+use crate::repo::sync::{Baseline, FileDiff};
 use crate::repo::workspace::Workspace;
-use crate::safety::felt;
+use crate::safety::user_impact;
 use crate::secrets;
 use crate::system::format::Format;
 use crate::system::outcome::{Failure, Verdict};
-use crate::system::terminal::{ERROR, GOOD, HEADING, WARNING, count, eprint, print};
+use crate::system::terminal::{ERROR, HEADING, SUCCESS, WARNING, count, eprint, print};
 
 /// Show what gen would change, and what that costs the running clusters
 #[derive(Args)]
@@ -84,9 +84,9 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
             if let Some(caution) = commit.caution(&files)? {
                 eprint(&format!("{WARNING}warning:{WARNING:#} {caution}\n"));
             }
-            Before::committed(files)
+            Baseline::committed(files)
         }
-        None => Before::in_directory(&tree, &workspace.generated)?,
+        None => Baseline::in_directory(&tree, &workspace.generated)?,
     };
     let renamed = renamed::follow(&mut before, &description);
     let comparison = before.compared(&tree, &description.scope)?;
@@ -107,7 +107,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         &renamed,
         &consents,
         sealed,
-        felt,
+        user_impact,
     );
     report.has_base = commit.is_some();
     let is_unchanged = comparison.changes.is_empty() && !report.has_other_changes();
@@ -118,12 +118,12 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         report.comment(&edits(), commit.as_ref())
     } else if is_unchanged {
         match &commit {
-            None => format!("{GOOD}fresh:{GOOD:#} gen would change nothing\n"),
-            Some(base) => format!("{GOOD}nothing changes:{GOOD:#} {base} matches spec/\n"),
+            None => format!("{SUCCESS}fresh:{SUCCESS:#} gen would change nothing\n"),
+            Some(base) => format!("{SUCCESS}nothing changes:{SUCCESS:#} {base} matches spec/\n"),
         }
     } else {
         let mut out = for_terminal(arguments, &comparison.diffs, &report, edits);
-        for path in &comparison.changes.in_the_way {
+        for path in &comparison.changes.conflicts {
             out += &format!(
                 "{ERROR}in the way:{ERROR:#} {}; gen writes nothing until you move or delete it\n",
                 path.display()
@@ -131,7 +131,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         }
         out
     };
-    if arguments.markdown && out.len() > LONGEST_COMMENT {
+    if arguments.markdown && out.len() > MAX_COMMENT_BYTES {
         eprint(&format!(
             "{WARNING}warning:{WARNING:#} the comment has {} bytes, because risks are never cut; \
              if the forge refuses it, split the pull request\n",
@@ -140,7 +140,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     }
     print(&out)?;
     for compiled in &description.compiled {
-        if let Err(Failure::Machine(why)) = secrets::must_be_deployed(workspace, compiled) {
+        if let Err(Failure::Machine(why)) = secrets::ensure_deployed(workspace, compiled) {
             eprint(&format!("{WARNING}warning:{WARNING:#} {why}\n"));
         }
     }
@@ -152,7 +152,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     }
     // With `--base`, changes since that commit are expected.
     let is_expected = commit.is_some() || comparison.changes.is_empty();
-    Ok(Verdict::fine_if(is_expected))
+    Ok(Verdict::ok_if(is_expected))
 }
 
 /// What the arguments ask for; without any, the most detailed form that fits on a screen.

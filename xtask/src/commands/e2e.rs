@@ -85,7 +85,7 @@ pub(crate) fn run(
     // Whatever is in the way is said before the test is built, which takes minutes.
     let description =
         description::compiled(workspace, arguments.cluster.as_deref(), Warnings::Hidden)?;
-    description.must_be_fresh(workspace)?;
+    description.ensure_fresh(workspace)?;
     let is_local = |compiled: &Compiled| compiled.plans.contains_key(Local.name());
     // A run that skipped every cluster would pass without a test.
     let may_skip = description.compiled.iter().any(is_local);
@@ -119,5 +119,5 @@ pub(crate) fn run(
         return Err(cargo::include(workspace));
     };
     let passed = tool.0(&Files(workspace.clone()), arguments);
-    passed.map(Verdict::fine_if).map_err(|Refusal(why)| why)
+    passed.map(Verdict::ok_if).map_err(|Refusal(why)| why)
 }

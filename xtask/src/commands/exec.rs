@@ -3,12 +3,12 @@
 use std::io::{self, IsTerminal as _};
 
 use clap::Args;
-use lurus_spec::plan::recovery_server::PastServer;
+use lurus_spec::plan::recovery_server::RecoveryServer;
 use lurus_spec::plan::{Member, Text, Workload};
 use lurus_spec::targets::Access;
 
 use crate::backend::answer::Answer;
-use crate::operations::members::{Running, Where, choose, named};
+use crate::operations::members::{ClusterTarget, RunningCluster, choose, named};
 use crate::repo::workspace::Workspace;
 use crate::system::outcome::{Failure, Verdict};
 use crate::system::remote::{each, process};
@@ -25,7 +25,7 @@ Examples:
 Of a store with a primary, the primary is chosen. The exit code is that of the command.")]
 pub(crate) struct Exec {
     #[command(flatten)]
-    place: Where,
+    place: ClusterTarget,
     /// A component or a member
     name: String,
     /// The command and its arguments [default: the component's console, or sh]
@@ -46,7 +46,7 @@ Examples:
 psql runs inside the member, so it does not see the files of this machine. The exit code is its own.")]
 pub(crate) struct Client {
     #[command(flatten)]
-    place: Where,
+    place: ClusterTarget,
     /// A component or a member [default: the only component that has this client]
     name: Option<String>,
     /// Connect to the recovered server, which the last restore with `--to` has left running
@@ -65,28 +65,28 @@ Examples:
   cargo xtask queries shop pg-2    of this member, even if it is a replica")]
 pub(crate) struct Queries {
     #[command(flatten)]
-    place: Where,
+    place: ClusterTarget,
     /// A component or a member [default: the only database]
     name: Option<String>,
 }
 
 pub(crate) fn queries(workspace: &Workspace, arguments: &Queries) -> Result<Verdict, Failure> {
-    let cluster = Running::open(workspace, &arguments.place)?;
+    let cluster = RunningCluster::open(workspace, &arguments.place)?;
     let command = |group: &Workload| group.internal.queries.clone();
     let name = arguments.name.as_deref();
-    let (name, words) = declared(&cluster, "queries to show", name, command)?;
-    enter(&cluster, choose(&cluster, name)?.1, &words)
+    let (name, args) = declared(&cluster, "queries to show", name, command)?;
+    enter(&cluster, choose(&cluster, name)?.1, &args)
 }
 
 pub(crate) fn run(workspace: &Workspace, arguments: &Exec) -> Result<Verdict, Failure> {
-    let cluster = Running::open(workspace, &arguments.place)?;
+    let cluster = RunningCluster::open(workspace, &arguments.place)?;
     let (group, member) = choose(&cluster, &arguments.name)?;
-    let words = match (&group.console, arguments.command.is_empty()) {
+    let args = match (&group.console, arguments.command.is_empty()) {
         (_, false) => literal(&arguments.command),
         (Some(console), true) => console.command.clone(),
         (None, true) => vec![Text::literal("sh")],
     };
-    enter(&cluster, member, &words)
+    enter(&cluster, member, &args)
 }
 
 /// Opens the console that products declare with this program.
@@ -95,7 +95,7 @@ pub(crate) fn client(
     program: &str,
     arguments: &Client,
 ) -> Result<Verdict, Failure> {
-    let cluster = Running::open(workspace, &arguments.place)?;
+    let cluster = RunningCluster::open(workspace, &arguments.place)?;
     let command = |group: &Workload| {
         let command = &group.console.as_ref()?.command;
         (command.first()?.tokens() == program).then(|| command.clone())
@@ -111,9 +111,9 @@ pub(crate) fn client(
 
 /// Of the members with this name, the one that has a recovered server.
 fn with_past_server<'c>(
-    cluster: &'c Running,
+    cluster: &'c RunningCluster,
     name: &str,
-) -> Result<(&'c Member, &'c PastServer), Failure> {
+) -> Result<(&'c Member, &'c RecoveryServer), Failure> {
     let (plan, shell) = (&cluster.plan, cluster.deploy_shell());
     let members = named(plan, name)?;
     let past = members[0].0.internal.past_server.as_ref().ok_or_else(|| {
@@ -122,8 +122,11 @@ fn with_past_server<'c>(
         ))
     })?;
     let answers = each(&members, |(_, member)| {
-        let line = cluster.on.target().asks(plan, member, &past.is_here);
-        line.map_or(Answer::No, |line| Answer::to(&shell, &line))
+        let line = cluster
+            .on
+            .target()
+            .query_command(plan, member, &past.presence_check);
+        line.map_or(Answer::No, |line| Answer::from_probe(&shell, &line))
     });
     let mut silent = String::new();
     for ((_, member), answer) in members.into_iter().zip(answers) {
@@ -142,7 +145,7 @@ fn with_past_server<'c>(
 
 /// A command that products declare, with the given name or that of the only component that has it.
 fn declared<'c>(
-    cluster: &'c Running,
+    cluster: &'c RunningCluster,
     program: &str,
     name: Option<&'c str>,
     command: impl Fn(&Workload) -> Option<Vec<Text>>,
@@ -163,18 +166,21 @@ fn declared<'c>(
         (None, _) => return Err(refuse(format!("several components have {program}"))),
     };
     let (group, _) = named(&cluster.plan, name)?[0];
-    let words = command(group).ok_or_else(|| refuse(format!("{name} has no {program}")))?;
-    Ok((name, words))
+    let args = command(group).ok_or_else(|| refuse(format!("{name} has no {program}")))?;
+    Ok((name, args))
 }
 
-fn literal(words: &[String]) -> Vec<Text> {
-    words.iter().map(|word| Text::literal(word)).collect()
+fn literal(args: &[String]) -> Vec<Text> {
+    args.iter().map(|word| Text::literal(word)).collect()
 }
 
 /// Replaces this process with the command, so that signals and the exit code are its own.
-fn enter(cluster: &Running, member: &Member, words: &[Text]) -> Result<Verdict, Failure> {
+fn enter(cluster: &RunningCluster, member: &Member, args: &[Text]) -> Result<Verdict, Failure> {
     let terminal = io::stdin().is_terminal() && io::stdout().is_terminal();
-    let access = Access::Exec { words, terminal };
+    let access = Access::Exec {
+        argv: args,
+        terminal,
+    };
     let line = cluster.on.target().access(&cluster.plan, member, access);
     let line = line.ok_or_else(|| Failure::Usage(format!("{} runs no commands", member.name)))?;
     Err(process::exec(cluster.shell(&line)).into())

@@ -9,7 +9,7 @@ use lurus_spec::check::loss::failover_time::explain_failover;
 use lurus_spec::component::Cluster;
 use lurus_spec::file_tree::{File, TextImpact, TreePath};
 use lurus_spec::model::SettingRecord;
-use lurus_spec::plan::internal::Derived;
+use lurus_spec::plan::internal::DerivedValue;
 use lurus_spec::plan::{Cost, Member, Plan, Workload};
 use lurus_spec::report::nearest;
 use serde_json::json;
@@ -106,13 +106,13 @@ fn rule(workspace: &Workspace, code: &str) -> Result<String, Failure> {
 }
 
 /// A place in a generated file.
-struct Place {
+struct FileLocation {
     path: TreePath,
     line: Option<usize>,
 }
 
 fn file(workspace: &Workspace, what: &str) -> Result<String, Failure> {
-    let place = place(workspace, what)?;
+    let place = resolve_path(workspace, what)?;
     let mut parts = place.path.as_str().split('/');
     let cluster = parts.next().unwrap_or_default();
     let target = parts.next().unwrap_or_default();
@@ -157,7 +157,7 @@ fn file(workspace: &Workspace, what: &str) -> Result<String, Failure> {
 
 /// The path in the tree. It may be typed relative to the current folder, to the root of the workspace or to the generated
 /// directory.
-fn place(workspace: &Workspace, what: &str) -> Result<Place, Failure> {
+fn resolve_path(workspace: &Workspace, what: &str) -> Result<FileLocation, Failure> {
     let (path, line) = match what.rsplit_once(':') {
         Some((path, line)) => match line.parse() {
             Ok(line) if line > 0 => (path, Some(line)),
@@ -175,10 +175,10 @@ fn place(workspace: &Workspace, what: &str) -> Result<Place, Failure> {
     let mut absolute = [&from_here, &from_root].into_iter();
     let inside = absolute.find_map(|path| path.strip_prefix(&workspace.generated).ok());
     match TreePath::new(inside.unwrap_or(path).as_str()) {
-        Ok(path) => Ok(Place { path, line }),
+        Ok(path) => Ok(FileLocation { path, line }),
         Err(_) => Err(Failure::Usage(format!(
             "`{what}` is not a file that `gen` writes: give one below {}, or the code of a rule",
-            workspace.shown(&workspace.generated)
+            workspace.display_path(&workspace.generated)
         ))),
     }
 }
@@ -188,7 +188,7 @@ fn readers(
     cluster: &Cluster,
     plan: &Plan,
     file: &File,
-    place: &Place,
+    place: &FileLocation,
     line: Option<&str>,
 ) -> String {
     let service = place
@@ -250,20 +250,20 @@ fn readers(
 }
 
 /// How the derived values in a text come about, and those from which they follow.
-fn derivation(all: &[Derived], text: &str) -> String {
+fn derivation(all: &[DerivedValue], text: &str) -> String {
     let is_set = |key: &str| {
         let mut rests = text
             .lines()
             .filter_map(|line| line.trim_start().strip_prefix(key));
         rests.any(|rest| rest.starts_with([' ', ':', '=']))
     };
-    let set: Vec<&Derived> = all.iter().filter(|own| is_set(own.key)).collect();
-    let is_source = |other: &&Derived| {
-        !is_set(other.key) && set.iter().any(|own| own.from.contains(&other.key))
+    let set: Vec<&DerivedValue> = all.iter().filter(|derived| is_set(derived.key)).collect();
+    let is_source = |other: &&DerivedValue| {
+        !is_set(other.key) && set.iter().any(|derived| derived.from.contains(&other.key))
     };
-    let shown = set.iter().copied().chain(all.iter().filter(is_source));
-    let lines: String = shown
-        .map(|own| format!("  {} = {}: {}\n", own.key, own.value, own.why))
+    let visible = set.iter().copied().chain(all.iter().filter(is_source));
+    let lines: String = visible
+        .map(|derived| format!("  {} = {}: {}\n", derived.key, derived.value, derived.why))
         .collect();
     match lines.is_empty() {
         true => lines,
@@ -274,11 +274,11 @@ fn derivation(all: &[Derived], text: &str) -> String {
 /// The settings whose option or value appears in the line; all settings if none does.
 fn settings(settings: &[SettingRecord], line: Option<&str>) -> String {
     let is_named = |setting: &&SettingRecord| line.is_some_and(|line| names(line, setting));
-    let mut shown: Vec<&SettingRecord> = settings.iter().filter(is_named).collect();
-    if shown.is_empty() {
-        shown = settings.iter().collect();
+    let mut visible: Vec<&SettingRecord> = settings.iter().filter(is_named).collect();
+    if visible.is_empty() {
+        visible = settings.iter().collect();
     }
-    let lines = shown.iter().map(|setting| {
+    let lines = visible.iter().map(|setting| {
         let (option, value) = (&setting.option, &setting.value);
         format!("  {option} = {value}, {}\n", setting.origin)
     });

@@ -10,14 +10,16 @@ use clap::Args;
 use lurus_spec::file_tree::{FileTree, TreePath};
 use lurus_spec::report::nearest;
 
-use crate::changes::danger::{Consents, Endangered, Term, allow, endangered, is_undeployed};
+use crate::changes::danger::{
+    ClusterDangers, Consents, DangerKey, allow, endangered, is_undeployed,
+};
 use crate::changes::renamed::{Renamed, follow};
 use crate::repo::description::{self, Description, Warnings};
-use crate::repo::sync::{Before, Changes, Lock, Mode, Outcome, make_mounts_readable, sync};
+use crate::repo::sync::{Baseline, Changes, Lock, Mode, Outcome, make_mounts_readable, sync};
 use crate::repo::workspace::Workspace;
 use crate::secrets::Scope;
 use crate::system::outcome::{Failure, Verdict};
-use crate::system::terminal::{ERROR, GOOD, WARNING, count, eprint, print};
+use crate::system::terminal::{ERROR, SUCCESS, WARNING, count, eprint, print};
 
 /// Compile the clusters and write their files, all or nothing
 #[derive(Args)]
@@ -54,7 +56,7 @@ pub(crate) struct Arguments {
     reason: Option<String>,
     /// Allow only this change, whose files are already written; copy it from diff or from rollout's refusal. May be repeated
     #[arg(long, value_name = "CHANGE", requires = "allow_danger")]
-    change: Vec<Term>,
+    change: Vec<DangerKey>,
 }
 
 pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdict, Failure> {
@@ -75,30 +77,35 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     let consents = Consents::read(&workspace.generated)?;
     let check = arguments.check;
     let (known, renamed) = match check {
-        true => (Known::Safe(Vec::new()), Vec::new()),
+        true => (WriteEffect::Safe(Vec::new()), Vec::new()),
         false => foresee(workspace, &description, &tree, allowed)?,
     };
     let mode = if check { Mode::Check } else { Mode::Write };
     let mut endangered = Vec::new();
     let outcome = match known {
-        Known::Fresh => {
+        WriteEffect::Fresh => {
             make_mounts_readable(&workspace.generated)?;
             Outcome::Fresh
         }
-        Known::Danger(dangers) => {
-            let clusters = dangers.iter().map(|own| own.cluster.as_str());
+        WriteEffect::Danger(dangers) => {
+            let clusters = dangers.iter().map(|danger| danger.cluster.as_str());
             let allowed = allowed.unwrap_or_default().iter().map(String::as_str);
             let clusters: BTreeSet<&str> = clusters.chain(allowed).collect();
-            let generated = workspace.shown(&workspace.generated);
+            let generated = workspace.display_path(&workspace.generated);
             let mut text = format!("{ERROR}refused:{ERROR:#} {generated} was not changed");
             if clusters.len() > 1 {
                 text += &format!("; to allow all these changes:\n  {}", allow(clusters));
             }
-            workspace.draw(&dangers.into_iter().flat_map(|own| own.findings).collect());
+            workspace.draw(
+                &dangers
+                    .into_iter()
+                    .flat_map(|danger| danger.findings)
+                    .collect(),
+            );
             print(&(text + "\n"))?;
             return Ok(Verdict::Findings);
         }
-        Known::Safe(allowed) => {
+        WriteEffect::Safe(allowed) => {
             endangered = allowed;
             sync(&tree, &workspace.generated, &description.scope, mode)?
         }
@@ -108,28 +115,28 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         consent += &allow::withdraw(workspace, &description, &consents)?;
         consent += &allow::record(workspace, arguments, &endangered, of_changes.as_deref())?;
     }
-    for renamed in renamed.iter().filter(|renamed| renamed.is_kept) {
+    for renamed in renamed.iter().filter(|renamed| renamed.keeps_name) {
         let (from, to, known_as) = (&renamed.from, &renamed.to, &renamed.known_as);
-        let moved = Lock::exclusive(&workspace.generated)?.bring_along(from, to)?;
+        let moved = Lock::exclusive(&workspace.generated)?.move_user_files(from, to)?;
         let moved: Vec<String> = moved.iter().map(ToString::to_string).collect();
         print(&format!(
-            "{}{GOOD}{from} is now called {to}:{GOOD:#} its machines still call it {known_as}\n",
-            section("moved", GOOD, &moved)
+            "{}{SUCCESS}{from} is now called {to}:{SUCCESS:#} its machines still call it {known_as}\n",
+            section("moved", SUCCESS, &moved)
         ))?;
     }
     let clusters = count(description.compiled.len(), "cluster");
     let of = format!("{} of {clusters}", count(tree.len(), "file"));
-    let folder = workspace.shown(&workspace.generated);
+    let folder = workspace.display_path(&workspace.generated);
     let took = start.elapsed().as_secs_f64();
     let is_stale = matches!(outcome, Outcome::Stale(_));
     print(&match outcome {
-        Outcome::Fresh => format!("{GOOD}fresh:{GOOD:#} {of} in {folder}, {took:.2} s\n"),
+        Outcome::Fresh => format!("{SUCCESS}fresh:{SUCCESS:#} {of} in {folder}, {took:.2} s\n"),
         Outcome::Written(changes) => {
             // Files of no cluster, such as `.gitattributes`, are not in the total either.
             let written = changes.stale.iter().chain(&changes.missing);
             let written = written.filter(|path| tree.get(path).is_some()).count();
             format!(
-                "{}{GOOD}written:{GOOD:#} {written} and {} removed, of {of} in {folder}, {took:.2} s\n",
+                "{}{SUCCESS}written:{SUCCESS:#} {written} and {} removed, of {of} in {folder}, {took:.2} s\n",
                 list(&changes, ["changed", "new", "removed"], "and replaced"),
                 changes.stray.len(),
             )
@@ -150,17 +157,17 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         }
     })?;
     print(&consent)?;
-    Ok(Verdict::fine_if(!is_stale))
+    Ok(Verdict::ok_if(!is_stale))
 }
 
 /// What writing the files would do.
-enum Known {
+enum WriteEffect {
     /// Nothing would change.
     Fresh,
     /// All data would be kept, except that of these clusters, which are allowed.
-    Safe(Vec<Endangered>),
+    Safe(Vec<ClusterDangers>),
     /// Data of these clusters would be in danger.
-    Danger(Vec<Endangered>),
+    Danger(Vec<ClusterDangers>),
 }
 
 /// Finds out what writing the files would do to data, and which clusters were renamed. Dangers to the data of `allowed`
@@ -170,10 +177,10 @@ fn foresee(
     description: &Description,
     tree: &FileTree,
     allowed: Option<&[String]>,
-) -> Result<(Known, Vec<Renamed>), Failure> {
+) -> Result<(WriteEffect, Vec<Renamed>), Failure> {
     let of_all = allowed.is_some_and(<[String]>::is_empty);
     let allowed = allowed.unwrap_or_default();
-    let mut before = Before::in_directory(tree, &workspace.generated)?;
+    let mut before = Baseline::in_directory(tree, &workspace.generated)?;
     let known: BTreeSet<String> = before
         .clusters()
         .into_iter()
@@ -195,17 +202,17 @@ fn foresee(
     let renamed = follow(&mut before, description);
     let comparison = before.compared(tree, &description.scope)?;
     if comparison.changes.is_empty() && renamed.is_empty() {
-        return Ok((Known::Fresh, renamed));
+        return Ok((WriteEffect::Fresh, renamed));
     }
     // Files that are in the way are reported when the new files are written.
-    if !comparison.changes.in_the_way.is_empty() {
-        return Ok((Known::Safe(Vec::new()), renamed));
+    if !comparison.changes.conflicts.is_empty() {
+        return Ok((WriteEffect::Safe(Vec::new()), renamed));
     }
     let all = endangered(description, tree, &comparison, &renamed).into_iter();
     let (allowed, mut dangers): (Vec<_>, Vec<_>) =
-        all.partition(|own| of_all || allowed.contains(&own.cluster));
-    for own in dangers.extract_if(.., |own| is_undeployed(workspace, &own.cluster)) {
-        let cluster = own.cluster;
+        all.partition(|danger| of_all || allowed.contains(&danger.cluster));
+    for danger in dangers.extract_if(.., |danger| is_undeployed(workspace, &danger.cluster)) {
+        let cluster = danger.cluster;
         if Scope::Local
             .store(&workspace.generated.join(&cluster))
             .exists()
@@ -217,27 +224,31 @@ fn foresee(
         }
     }
     let known = match dangers.is_empty() {
-        true => Known::Safe(allowed),
-        false => Known::Danger(dangers),
+        true => WriteEffect::Safe(allowed),
+        false => WriteEffect::Danger(dangers),
     };
     Ok((known, renamed))
 }
 
 /// The maximum number of files that are listed for each kind of change.
-const MOST: usize = 20;
+const MAX_LISTED: usize = 20;
 
 /// The files by what happens to them, including lost manual edits and files that the operator has to move. The words are those
 /// for changed, new and old files, and the fate of a manual edit.
-fn list(changes: &Changes, [stale, missing, stray]: [&str; 3], fate: &str) -> String {
-    let edited = format!("edited by hand, {fate}");
-    let in_the_way = changes.in_the_way.iter();
+fn list(changes: &Changes, [stale, missing, stray]: [&str; 3], policy: &str) -> String {
+    let edited = format!("edited by hand, {policy}");
+    let in_the_way = changes.conflicts.iter();
     let in_the_way = in_the_way.map(|path| path.display().to_string()).collect();
     [
         (stale, WARNING, named(&changes.stale)),
-        (missing, GOOD, named(&changes.missing)),
+        (missing, SUCCESS, named(&changes.missing)),
         (stray, ERROR, named(&changes.stray)),
         (&edited, WARNING, named(&changes.edited)),
-        ("edited by hand, so kept", WARNING, named(&changes.kept)),
+        (
+            "edited by hand, so kept",
+            WARNING,
+            named(&changes.preserved),
+        ),
         ("in the way; move or delete it", ERROR, in_the_way),
     ]
     .into_iter()
@@ -257,11 +268,11 @@ fn named(paths: &BTreeSet<TreePath>) -> Vec<String> {
 fn section(word: &str, style: Style, paths: &[String]) -> String {
     let mut text: String = paths
         .iter()
-        .take(MOST)
+        .take(MAX_LISTED)
         .map(|path| format!("{style}{word:>9}{style:#} {path}\n"))
         .collect();
-    if paths.len() > MOST {
-        text += &format!("{:>9} and {} more\n", "", paths.len() - MOST);
+    if paths.len() > MAX_LISTED {
+        text += &format!("{:>9} and {} more\n", "", paths.len() - MAX_LISTED);
     }
     text
 }

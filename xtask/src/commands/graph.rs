@@ -89,9 +89,9 @@ fn mermaid(cluster: &Cluster, plan: &Plan) -> String {
     }
     let mut outside: BTreeMap<String, BTreeSet<&Name>> = BTreeMap::new();
     let departures = plan.egress.iter();
-    let departures = departures.map(|way| (way.to.to_string(), &way.from));
+    let departures = departures.map(|egress| (egress.to.to_string(), &egress.from));
     let outbound = plan.egress_networks.iter();
-    let outbound = outbound.map(|way| (format!("{}:{}", way.to, way.port), &way.from));
+    let outbound = outbound.map(|egress| (format!("{}:{}", egress.to, egress.port), &egress.from));
     for (to, from) in departures.chain(outbound) {
         outside.entry(to).or_default().insert(from);
     }

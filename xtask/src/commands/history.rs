@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 use clap::Args;
 
 use crate::observe::history::{Entry, History};
-use crate::operations::members::{Running, Where};
+use crate::operations::members::{ClusterTarget, RunningCluster};
 use crate::repo::workspace::Workspace;
 use crate::system::format::Format;
 use crate::system::outcome::{Failure, Verdict};
 use crate::system::target::On;
-use crate::system::terminal::{ERROR, GOOD, print};
+use crate::system::terminal::{ERROR, SUCCESS, print};
 
 /// List who deployed what and when, the newest first
 #[derive(Args)]
@@ -23,7 +23,7 @@ The hosts record each rollout, rotation, restart, reboot and maintenance. If a h
 answer, the entries of the others are listed, and the exit code is 1.")]
 pub(crate) struct Arguments {
     #[command(flatten)]
-    place: Where,
+    place: ClusterTarget,
     /// How many entries to list
     #[arg(long, short = 'n', value_name = "COUNT", default_value_t = 20)]
     limit: usize,
@@ -33,7 +33,7 @@ pub(crate) struct Arguments {
 }
 
 pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdict, Failure> {
-    let cluster = Running::open(workspace, &arguments.place)?;
+    let cluster = RunningCluster::open(workspace, &arguments.place)?;
     if cluster.on == On::Local {
         let why = "only hosts keep a history: leave out `--on local`";
         return Err(Failure::Usage(why.to_owned()));
@@ -48,10 +48,10 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
             Format::Human => text(entry),
         })?;
     }
-    let silent = answers.iter().filter_map(|answer| answer.as_ref().err());
-    let silent: Vec<String> = silent.cloned().collect();
-    if !silent.is_empty() {
-        return Err(Failure::Machine(silent.join("\n")));
+    let unreachable = answers.iter().filter_map(|answer| answer.as_ref().err());
+    let unreachable: Vec<String> = unreachable.cloned().collect();
+    if !unreachable.is_empty() {
+        return Err(Failure::Machine(unreachable.join("\n")));
     }
     if entries.is_empty() && arguments.message_format == Format::Human {
         print("nothing is recorded yet: the history begins with the next rollout\n")?;
@@ -61,7 +61,9 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
 
 /// Each entry once, the newest first.
 fn merged<'h>(histories: impl Iterator<Item = &'h History>) -> Vec<&'h Entry> {
-    let mut entries: Vec<&Entry> = histories.flat_map(|own| own.0.iter().rev()).collect();
+    let mut entries: Vec<&Entry> = histories
+        .flat_map(|history| history.0.iter().rev())
+        .collect();
     // A host that was unreachable at the end has not learnt the result.
     entries.sort_by_key(|entry| (entry.result == "running", entry.result == "interrupted"));
     let mut seen = BTreeSet::new();
@@ -79,7 +81,7 @@ fn text(entry: &Entry) -> String {
         deployment,
         ..
     } = entry;
-    let style = if result == "done" { GOOD } else { ERROR };
+    let style = if result == "done" { SUCCESS } else { ERROR };
     let mut out = format!("{time} UTC  {style}{result:<11}{style:#}  {command} by {by}\n");
     let commit = deployment.commit.as_ref().map(|commit| {
         let dirty = if commit.dirty {

@@ -16,14 +16,14 @@ use lurus_spec::Compiled;
 use lurus_spec::literal::Mirror;
 use serde_json::{Value, json};
 
-use crate::backend::docker::{must_answer, query};
+use crate::backend::docker::{ensure_available, query};
 use crate::repo::description::{self, Warnings};
 use crate::repo::workspace::Workspace;
 use crate::system::format::{Format, json_lines};
 use crate::system::images::{SavedImages, build, file_name, short};
 use crate::system::outcome::{Failure, Verdict};
 use crate::system::remote::each;
-use crate::system::terminal::{ERROR, GOOD, HEADING, columns, count, eprint, print};
+use crate::system::terminal::{ERROR, HEADING, SUCCESS, columns, count, eprint, print};
 
 /// List the images of a cluster with their platforms and sizes, pin their digests, push the built ones, or save them for hosts that cannot reach a registry
 #[derive(Args)]
@@ -72,7 +72,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     let Some(cluster) = cluster.filter(|_| !arguments.pin) else {
         return pin::run(workspace, &description.compiled).map(|()| Verdict::Fine);
     };
-    must_answer()?;
+    ensure_available()?;
     let platform = match &arguments.platform {
         Some(platform) => platform.clone(),
         None => query(&["version", "--format", "{{.Server.Os}}/{{.Server.Arch}}"])?
@@ -85,10 +85,10 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         return save(workspace, cluster, &images, &platform, folder);
     }
     let names: Vec<(&String, &Option<&str>)> = images.iter().collect();
-    let found = each(&names, |(image, recipe)| {
-        look(image, recipe.is_some(), &platform)
+    let found = each(&names, |(image, dockerfile)| {
+        find_image(image, dockerfile.is_some(), &platform)
     });
-    let rows: Vec<(&str, Found)> = names
+    let rows: Vec<(&str, ImageLocation)> = names
         .iter()
         .map(|(image, _)| image.as_str())
         .zip(found)
@@ -100,8 +100,8 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
                 .map(|(image, found)| found.json(image, &platform)),
         ),
     })?;
-    let is_there = |(_, found): &(&str, Found)| !matches!(found, Found::Nowhere(_));
-    Ok(Verdict::fine_if(rows.iter().all(is_there)))
+    let is_there = |(_, found): &(&str, ImageLocation)| !matches!(found, ImageLocation::Nowhere(_));
+    Ok(Verdict::ok_if(rows.iter().all(is_there)))
 }
 
 /// Accepts what the engine calls a platform.
@@ -121,29 +121,29 @@ fn platform(text: &str) -> Result<String, String> {
 fn needed(compiled: &Compiled) -> BTreeMap<String, Option<&str>> {
     let workloads = compiled.plans.values().flat_map(|plan| &plan.workloads);
     let images = workloads.map(|workload| {
-        let recipe = workload.to_build().map(|build| build.recipe.as_str());
-        (workload.image.to_string(), recipe)
+        let dockerfile = workload.to_build().map(|build| build.dockerfile.as_str());
+        (workload.image.to_string(), dockerfile)
     });
     images.collect()
 }
 
 /// Where an image is, with its size in bytes.
-enum Found {
-    Here(u64),
+enum ImageLocation {
+    Local(u64),
     /// The engine has to get it first.
     Registry(u64),
     /// It is not built yet.
-    Recipe,
+    Dockerfile,
     /// The reason why it cannot be had.
     Nowhere(String),
 }
 
-impl Found {
+impl ImageLocation {
     fn json(&self, image: &str, platform: &str) -> Value {
         let (state, bytes, error) = match self {
-            Self::Here(size) => ("present", Some(size), None),
+            Self::Local(size) => ("present", Some(size), None),
             Self::Registry(size) => ("to-download", Some(size), None),
-            Self::Recipe => ("to-build", None, None),
+            Self::Dockerfile => ("to-build", None, None),
             Self::Nowhere(why) => ("not-found", None, Some(why)),
         };
         json!({"image": image, "platform": platform, "state": state, "bytes": bytes, "error": error})
@@ -151,37 +151,37 @@ impl Found {
 }
 
 /// Looks for an image on the engine, and then in its registry.
-fn look(image: &str, is_built: bool, platform: &str) -> Found {
-    if let Some(found) = here(image, platform) {
-        return Found::Here(found.size);
+fn find_image(image: &str, is_built: bool, platform: &str) -> ImageLocation {
+    if let Some(found) = local_image(image, platform) {
+        return ImageLocation::Local(found.size);
     }
     if is_built {
-        return Found::Recipe;
+        return ImageLocation::Dockerfile;
     }
     match query(&["manifest", "inspect", "--verbose", image]) {
         Ok(manifests) => match download(&manifests, platform) {
-            Some(size) => Found::Registry(size),
-            None => Found::Nowhere(format!("its registry has none for {platform}")),
+            Some(size) => ImageLocation::Registry(size),
+            None => ImageLocation::Nowhere(format!("its registry has none for {platform}")),
         },
         Err(Failure::Machine(why) | Failure::Usage(why)) => {
             let why = why.lines().last().unwrap_or_default();
-            Found::Nowhere(why.trim().to_owned())
+            ImageLocation::Nowhere(why.trim().to_owned())
         }
-        Err(Failure::Refused) => Found::Nowhere(String::new()),
+        Err(Failure::Refused) => ImageLocation::Nowhere(String::new()),
     }
 }
 
 /// An image on the engine.
 #[derive(Debug, PartialEq, Eq)]
-struct Here {
+struct LocalImage {
     size: u64,
     id: String,
     /// Whether the engine takes `--platform` to inspect and save it.
-    takes_platform: bool,
+    supports_platform: bool,
 }
 
 /// The image that the engine has for this platform.
-fn here(image: &str, platform: &str) -> Option<Here> {
+fn local_image(image: &str, platform: &str) -> Option<LocalImage> {
     inspect(image, platform, &|arguments| query(arguments).ok())
 }
 
@@ -191,22 +191,22 @@ fn inspect(
     image: &str,
     platform: &str,
     docker: &dyn Fn(&[&str]) -> Option<String>,
-) -> Option<Here> {
+) -> Option<LocalImage> {
     let format = "{{.Os}}/{{.Architecture}} {{.Size}} {{.Id}}";
     let ask = |option: &[&str]| {
         docker(&[&["image", "inspect", "--format", format], option, &[image]].concat())
     };
     let named = ask(&["--platform", platform]);
-    let takes_platform = named.is_some();
+    let supports_platform = named.is_some();
     let answer = named.or_else(|| ask(&[]))?;
-    let mut words = answer.split_whitespace();
-    if !is_for(words.next()?, platform) {
+    let mut fields = answer.split_whitespace();
+    if !is_for(fields.next()?, platform) {
         return None;
     }
-    Some(Here {
-        size: words.next()?.parse().ok()?,
-        id: words.next()?.to_owned(),
-        takes_platform,
+    Some(LocalImage {
+        size: fields.next()?.parse().ok()?,
+        id: fields.next()?.to_owned(),
+        supports_platform,
     })
 }
 
@@ -222,8 +222,8 @@ fn download(manifests: &str, platform: &str) -> Option<u64> {
     let all = manifests.as_array().map(Vec::as_slice);
     let all = all.unwrap_or(std::slice::from_ref(&manifests));
     let fits = |manifest: &&Value| {
-        let own = &manifest["Descriptor"]["platform"];
-        let part = |name: &str| own[name].as_str().unwrap_or_default();
+        let image_platform = &manifest["Descriptor"]["platform"];
+        let part = |name: &str| image_platform[name].as_str().unwrap_or_default();
         is_for(
             &format!("{}/{}", part("os"), part("architecture")),
             platform,
@@ -238,17 +238,19 @@ fn download(manifests: &str, platform: &str) -> Option<u64> {
     layers.iter().map(|layer| layer["size"].as_u64()).sum()
 }
 
-fn table(cluster: &str, platform: &str, rows: &[(&str, Found)]) -> String {
+fn table(cluster: &str, platform: &str, rows: &[(&str, ImageLocation)]) -> String {
     let mut out = format!(
         "{HEADING}{cluster}{HEADING:#} runs {} for {platform}\n",
         count(rows.len(), "image")
     );
     for (image, found) in rows {
         let (size, note) = match found {
-            Found::Here(size) => (mebibytes(*size), String::new()),
-            Found::Registry(size) => (mebibytes(*size), "  to download".to_owned()),
-            Found::Recipe => (String::new(), "  to build".to_owned()),
-            Found::Nowhere(why) => (String::new(), format!("  {ERROR}not found:{ERROR:#} {why}")),
+            ImageLocation::Local(size) => (mebibytes(*size), String::new()),
+            ImageLocation::Registry(size) => (mebibytes(*size), "  to download".to_owned()),
+            ImageLocation::Dockerfile => (String::new(), "  to build".to_owned()),
+            ImageLocation::Nowhere(why) => {
+                (String::new(), format!("  {ERROR}not found:{ERROR:#} {why}"))
+            }
         };
         out += &format!("  {image}\t{size:>9}{note}\n");
     }
@@ -280,14 +282,14 @@ fn save(
         )));
     }
     fs::create_dir_all(folder)?;
-    let recipes = images.iter().filter_map(|(image, recipe)| {
-        let recipe = (*recipe)?;
-        Some((image.as_str(), recipe))
+    let recipes = images.iter().filter_map(|(image, dockerfile)| {
+        let dockerfile = (*dockerfile)?;
+        Some((image.as_str(), dockerfile))
     });
     build(&recipes.collect(), Some(platform))?;
     let mut missing = Vec::new();
-    for (image, recipe) in images {
-        if recipe.is_none() && here(image, platform).is_none() {
+    for (image, dockerfile) in images {
+        if dockerfile.is_none() && local_image(image, platform).is_none() {
             eprint(&format!("pulling {image}\n"));
             let mut pull = Command::new("docker");
             pull.args(["pull", "--quiet", "--platform", platform, image]);
@@ -307,16 +309,16 @@ fn save(
             missing.join(", ")
         )));
     }
-    let kept = SavedImages::read(folder)?;
+    let saved_images = SavedImages::read(folder)?;
     let architecture = platform.split('/').nth(1).unwrap_or(platform);
     for image in images.keys() {
-        let Some(found) = here(image, platform) else {
+        let Some(found) = local_image(image, platform) else {
             return Err(Failure::Machine(format!(
                 "Docker does not show {image} for {platform}: if it also has the image for this machine, run `docker image rm {image}` and repeat the command, or update to Docker 28.1"
             )));
         };
         let file = folder.join(file_name(image, short(&found.id), architecture));
-        let before = kept.get(image, architecture);
+        let before = saved_images.get(image, architecture);
         if let Some(before) = before.filter(|before| before.id == short(&found.id)) {
             // COMPAT(0.2.0): the name may lack the architecture.
             fs::rename(&before.file, &file)?;
@@ -326,7 +328,7 @@ fn save(
         let part = folder.join("part");
         let mut save = Command::new("docker");
         save.args(["save", "--output", part.as_str()]);
-        if found.takes_platform {
+        if found.supports_platform {
             save.args(["--platform", platform]);
         }
         save.arg(image);
@@ -340,9 +342,9 @@ fn save(
             fs::remove_file(&before.file)?;
         }
     }
-    let folder = workspace.shown(folder);
+    let folder = workspace.display_path(folder);
     print(&format!(
-        "{GOOD}saved:{GOOD:#} {} for {platform} in {folder}; `cargo xtask rollout {cluster} --images {folder}` copies them to the hosts\n",
+        "{SUCCESS}saved:{SUCCESS:#} {} for {platform} in {folder}; `cargo xtask rollout {cluster} --images {folder}` copies them to the hosts\n",
         count(images.len(), "image")
     ))?;
     Ok(Verdict::Fine)
@@ -354,18 +356,24 @@ mod tests {
 
     #[test]
     fn an_arm_laptop_finds_the_image_for_its_hosts() {
-        let is_named = |words: &[&str]| words.ends_with(&["--platform", "linux/amd64", "a:1"]);
-        let both = |words: &[&str]| match is_named(words) {
+        let is_named = |args: &[&str]| args.ends_with(&["--platform", "linux/amd64", "a:1"]);
+        let both = |args: &[&str]| match is_named(args) {
             true => Some("linux/amd64 2 theirs".to_owned()),
             false => Some("linux/arm64 1 own".to_owned()),
         };
         let found = inspect("a:1", "linux/amd64", &both).unwrap();
-        assert_eq!((found.id.as_str(), found.takes_platform), ("theirs", true));
-        let older = |words: &[&str]| {
-            (!words.contains(&"--platform")).then(|| "linux/amd64 2 theirs".to_owned())
+        assert_eq!(
+            (found.id.as_str(), found.supports_platform),
+            ("theirs", true)
+        );
+        let older = |args: &[&str]| {
+            (!args.contains(&"--platform")).then(|| "linux/amd64 2 theirs".to_owned())
         };
         let found = inspect("a:1", "linux/amd64", &older).unwrap();
-        assert_eq!((found.id.as_str(), found.takes_platform), ("theirs", false));
+        assert_eq!(
+            (found.id.as_str(), found.supports_platform),
+            ("theirs", false)
+        );
         assert_eq!(inspect("a:1", "linux/arm64", &older), None);
     }
 
@@ -387,8 +395,8 @@ mod tests {
     #[test]
     fn an_image_that_cannot_be_had_is_named() {
         let rows = [
-            ("a:1", Found::Here(1 << 20)),
-            ("long:1", Found::Nowhere("denied".to_owned())),
+            ("a:1", ImageLocation::Local(1 << 20)),
+            ("long:1", ImageLocation::Nowhere("denied".to_owned())),
         ];
         let text = anstream::adapter::strip_str(&table("shop", "linux/amd64", &rows)).to_string();
         let expected = "shop runs 2 images for linux/amd64\n  a:1         1 MiB\n  long:1             not found: denied\n";

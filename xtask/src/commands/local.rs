@@ -65,7 +65,7 @@ pub(crate) fn up(workspace: &Workspace, arguments: &Up) -> Result<Verdict, Failu
         timeout: arguments.timeout,
         build: arguments.build,
         at_once: arguments.at_once,
-        only_shows: arguments.plan,
+        is_dry_run: arguments.plan,
         skips_migrations: arguments.skip_migrations,
     };
     local::up(workspace, &arguments.cluster, &options)

@@ -13,7 +13,7 @@ use lurus_spec::plan::{Kind, Member, Text, Workload};
 use lurus_spec::targets::Access;
 use lurus_spec::targets::hosts::journal::journal_tag;
 
-use crate::operations::members::{Running, Where, named};
+use crate::operations::members::{ClusterTarget, RunningCluster, named};
 use crate::operations::procedure::time;
 use crate::repo::workspace::Workspace;
 use crate::system::outcome::{Failure, Verdict};
@@ -34,7 +34,7 @@ Each line begins with the name of its member. The access log of an edge follows 
 The exit code is 1 if a log could not be read.")]
 pub(crate) struct Arguments {
     #[command(flatten)]
-    place: Where,
+    place: ClusterTarget,
     /// Components or members
     #[arg(required = true, value_name = "NAME")]
     names: Vec<String>,
@@ -68,7 +68,7 @@ struct Log<'a> {
 }
 
 pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdict, Failure> {
-    let cluster = Running::open(workspace, &arguments.place)?;
+    let cluster = RunningCluster::open(workspace, &arguments.place)?;
     let mut members: Vec<(&Workload, &Member)> = Vec::new();
     for name in &arguments.names {
         for (workload, member) in named(&cluster.plan, name)? {
@@ -95,7 +95,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         logs.extend(access_log_of(&cluster, arguments, workload, member, width));
     }
     if arguments.follow {
-        return relay(&cluster, &logs, true).map(Verdict::fine_if);
+        return relay(&cluster, &logs, true).map(Verdict::ok_if);
     }
     if arguments.since.is_none() {
         return dump(&cluster, &logs);
@@ -109,7 +109,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
 }
 
 fn log_of<'a>(
-    cluster: &Running,
+    cluster: &RunningCluster,
     arguments: &Arguments,
     workload: &Workload,
     member: &'a Member,
@@ -150,7 +150,7 @@ fn log_of<'a>(
 
 /// The file to which a member logs requests. The log of a member that is down matters most, so that is no failure here.
 fn access_log_of<'a>(
-    cluster: &Running,
+    cluster: &RunningCluster,
     arguments: &Arguments,
     workload: &Workload,
     member: &'a Member,
@@ -160,7 +160,7 @@ fn access_log_of<'a>(
     let since = arguments
         .since
         .map(|time| time.strftime("%FT%T").to_string());
-    let words = [
+    let args = [
         "sh",
         "-c",
         include_str!("logs/access.sh"),
@@ -172,7 +172,7 @@ fn access_log_of<'a>(
     ]
     .map(Text::literal);
     let exec = Access::Exec {
-        words: &words,
+        argv: &args,
         terminal: false,
     };
     let line = cluster.on.target().access(plan, member, exec)?;
@@ -186,7 +186,7 @@ fn access_log_of<'a>(
 }
 
 /// Prints the logs, member by member.
-fn dump(cluster: &Running, logs: &[Log<'_>]) -> Result<Verdict, Failure> {
+fn dump(cluster: &RunningCluster, logs: &[Log<'_>]) -> Result<Verdict, Failure> {
     let outputs = each(logs, |log| cluster.shell(&log.line).output());
     let mut unread = Vec::new();
     for (log, output) in logs.iter().zip(outputs) {
@@ -199,7 +199,7 @@ fn dump(cluster: &Running, logs: &[Log<'_>]) -> Result<Verdict, Failure> {
     verdict(cluster, &unread)
 }
 
-fn verdict(cluster: &Running, unread: &[&str]) -> Result<Verdict, Failure> {
+fn verdict(cluster: &RunningCluster, unread: &[&str]) -> Result<Verdict, Failure> {
     match unread.is_empty() {
         true => Ok(Verdict::Fine),
         false => Err(Failure::Machine(format!(
@@ -217,7 +217,7 @@ enum Event {
 }
 
 /// Prints the lines of all logs as they arrive, and returns whether all could be read.
-fn relay(cluster: &Running, logs: &[Log<'_>], follows: bool) -> Result<bool, Failure> {
+fn relay(cluster: &RunningCluster, logs: &[Log<'_>], follows: bool) -> Result<bool, Failure> {
     let (sender, events) = mpsc::sync_channel(1024);
     for (at, log) in logs.iter().enumerate() {
         let (mut shell, sender) = (cluster.shell(&log.line), sender.clone());

@@ -2,7 +2,7 @@
 
 use clap::{Args, ValueEnum};
 
-use crate::operations::members::{Running, Where};
+use crate::operations::members::{ClusterTarget, RunningCluster};
 use crate::operations::procedure::{Approval, Request, Run};
 use crate::repo::workspace::Workspace;
 use crate::system::outcome::{Failure, Verdict};
@@ -21,7 +21,7 @@ Examples:
   cargo xtask move shop finish")]
 pub(crate) struct Arguments {
     #[command(flatten)]
-    place: Where,
+    place: ClusterTarget,
     /// The step
     step: Step,
     /// The database [default: the only one with a source]
@@ -98,7 +98,7 @@ fn name(text: &str) -> Result<String, &'static str> {
 }
 
 pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdict, Failure> {
-    let cluster = Running::open(workspace, &arguments.place)?;
+    let cluster = RunningCluster::open(workspace, &arguments.place)?;
     if cluster.on == On::Local {
         let folder = workspace.generated.join(cluster.plan.folder.as_str());
         eprint(&ports::note(

@@ -15,7 +15,7 @@ use crate::changes::cost;
 use crate::repo::workspace::Workspace;
 use crate::system::format::{Format, json_lines};
 use crate::system::outcome::{Failure, Verdict};
-use crate::system::terminal::{GOOD, HEADING, WIDTH, print, wrap};
+use crate::system::terminal::{HEADING, SUCCESS, WIDTH, print, wrap};
 
 /// Show the options of components as they are typed, with the default and the cost of a change
 #[derive(Args)]
@@ -188,14 +188,14 @@ fn to_json(manual: &Manual) -> Value {
 
 fn page(manual: &Manual) -> String {
     let mut out = format!(
-        "{HEADING}{}{HEADING:#}\n{}\n{GOOD}{}{GOOD:#}\n",
+        "{HEADING}{}{HEADING:#}\n{}\n{SUCCESS}{}{SUCCESS:#}\n",
         manual.kind,
         wrap(manual.doc, "  ", WIDTH),
         manual.typed_new()
     );
     for option in manual.all_options() {
         out += &format!(
-            "\n{GOOD}{}{GOOD:#}\n{}    default: {}\n    a change costs: {}\n",
+            "\n{SUCCESS}{}{SUCCESS:#}\n{}    default: {}\n    a change costs: {}\n",
             heading(option),
             wrap(option.doc, "    ", WIDTH),
             default(manual, option),
@@ -206,7 +206,7 @@ fn page(manual: &Manual) -> String {
         }
     }
     out += &format!(
-        "\n{GOOD}.accept(\"L0511\", \"a test site, which may be slow\"){GOOD:#}\n    Hides this warning about the component. The text is the reason.\n"
+        "\n{SUCCESS}.accept(\"L0511\", \"a test site, which may be slow\"){SUCCESS:#}\n    Hides this warning about the component. The text is the reason.\n"
     );
     out += &values(manual.values());
     if !reference(manual).is_empty() {
@@ -231,7 +231,7 @@ fn values<'v>(values: impl IntoIterator<Item = &'v ValueDoc>) -> String {
         out += &format!("\n{HEADING}{}{HEADING:#}\n", value.name);
         for CallDoc { call, doc } in value.calls {
             let call = typed(call);
-            out += &format!("  {GOOD}{call}{GOOD:#}\n{}", wrap(doc, "    ", WIDTH));
+            out += &format!("  {SUCCESS}{call}{SUCCESS:#}\n{}", wrap(doc, "    ", WIDTH));
         }
     }
     out

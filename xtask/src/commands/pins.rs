@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use clap::Args;
 use jiff::Timestamp;
 use jiff::civil::Date;
-use lurus_spec::check::version::first_good_image;
+use lurus_spec::check::version::first_fixed_image;
 use lurus_spec::literal::Image;
 use lurus_spec::versions::{Program, Version};
 use serde_json::{Value, json};
@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use crate::repo::workspace::Workspace;
 use crate::system::format::{Format, json_lines};
 use crate::system::outcome::{Failure, Verdict};
-use crate::system::terminal::{ERROR, GOOD, HEADING, WARNING, WIDTH, count, print, wrap};
+use crate::system::terminal::{ERROR, HEADING, SUCCESS, WARNING, WIDTH, count, print, wrap};
 
 /// Show the known bugs of each image's release, the first releases that fix them, and the end of support
 #[derive(Args)]
@@ -42,7 +42,10 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     let clusters = (workspace.spec.clusters)();
     let pins = clusters.iter().flat_map(|one| one.inventory.images());
     let pins: BTreeMap<&str, &Image> = pins.map(|pin| (pin.name.as_str(), &pin.written)).collect();
-    let known: Vec<Known> = pins.values().map(|image| Known::of(image, &day)).collect();
+    let known: Vec<ImageStatus> = pins
+        .values()
+        .map(|image| ImageStatus::of(image, &day))
+        .collect();
     let to_do = known.iter().filter(|known| known.needs_change()).count();
     let rows = pins.keys().zip(&known);
     print(&match arguments.message_format {
@@ -57,24 +60,24 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
             });
             let all = count(pins.len(), "image");
             let summary = match to_do {
-                0 => format!("\n{GOOD}fine:{GOOD:#} {all}, none needs a change\n"),
+                0 => format!("\n{SUCCESS}fine:{SUCCESS:#} {all}, none needs a change\n"),
                 _ => format!("\n{WARNING}to change:{WARNING:#} {to_do} of {all}\n"),
             };
             rows.chain([summary]).collect()
         }
     })?;
-    Ok(Verdict::fine_if(to_do == 0))
+    Ok(Verdict::ok_if(to_do == 0))
 }
 
 /// The known facts about an image on a given day.
-struct Known<'a> {
+struct ImageStatus<'a> {
     image: &'a Image,
     day: &'a str,
     /// Its release, or why nothing is known about it.
     release: Result<(&'static Program, Version), &'static str>,
 }
 
-impl<'a> Known<'a> {
+impl<'a> ImageStatus<'a> {
     fn of(image: &'a Image, day: &'a str) -> Self {
         let release = match (Program::of(image), Version::of(image)) {
             (None, _) => Err("nothing is known about this program"),
@@ -102,9 +105,13 @@ impl<'a> Known<'a> {
     /// The image to write in its place.
     fn advised(&self) -> Option<String> {
         let (program, version) = self.release.as_ref().ok().filter(|_| self.needs_change())?;
-        match Version::parse(program.good)? > *version || program.doubts(version) {
-            true => Some(format!("{}:{}", self.image.repository(), program.good)),
-            false => first_good_image(program, self.image),
+        match Version::parse(program.recommended)? > *version || program.doubts(version) {
+            true => Some(format!(
+                "{}:{}",
+                self.image.repository(),
+                program.recommended
+            )),
+            false => first_fixed_image(program, self.image),
         }
     }
 
@@ -124,7 +131,10 @@ impl<'a> Known<'a> {
                 "    {ERROR}support of {name} {} has ended: {}{ERROR:#}\n",
                 line.line, line.ends
             ),
-            Some(line) => format!("    {GOOD}supported until {}{GOOD:#} ({from})\n", line.ends),
+            Some(line) => format!(
+                "    {SUCCESS}supported until {}{SUCCESS:#} ({from})\n",
+                line.ends
+            ),
             None if from.is_empty() => String::new(),
             None => wrap(&format!("support: {from}"), "    ", WIDTH),
         };
@@ -134,7 +144,7 @@ impl<'a> Known<'a> {
                 Some(release) => format!("fixed in {release}"),
                 None => "not fixed".to_owned(),
             };
-            let does = format!("it {} [{}]", fault.does, fault.source);
+            let does = format!("it {} [{}]", fault.effect, fault.source);
             let does = wrap(&does, "        ", WIDTH);
             text += &format!("    {style}{fixed}{style:#}\n{does}");
         }
@@ -155,7 +165,7 @@ impl<'a> Known<'a> {
                 ends = program.line_of(version).map(|line| line.ends);
                 bugs.extend(program.faults_of(version).map(|fault| {
                     json!({
-                        "description": format!("it {}", fault.does),
+                        "description": format!("it {}", fault.effect),
                         "source": fault.source,
                         "fixed_in": fault.fixed_for(version),
                     })
@@ -208,7 +218,7 @@ mod tests {
     #[track_caller]
     fn known(image: &str, day: &str) -> (String, bool) {
         let image = image.parse().unwrap();
-        let known = Known::of(&image, day);
+        let known = ImageStatus::of(&image, day);
         let (text, to_do) = (known.text(), known.needs_change());
         (anstream::adapter::strip_str(&text).to_string(), to_do)
     }
@@ -231,7 +241,7 @@ mod tests {
     #[test]
     fn json_has_the_facts_of_the_text() {
         let image = "nats:2.10.18-alpine".parse().unwrap();
-        let row = Known::of(&image, "2025-01-01").json("nats");
+        let row = ImageStatus::of(&image, "2025-01-01").json("nats");
         assert_eq!(row["needs_change"], true);
         assert!(row["advised"].as_str().unwrap().starts_with("nats:"));
         let mut bugs = row["bugs"].as_array().unwrap().iter();

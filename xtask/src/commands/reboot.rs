@@ -3,7 +3,7 @@
 use clap::{ArgGroup, Args};
 use lurus_spec::check::{check, loss};
 
-use crate::operations::members::{Running, Where};
+use crate::operations::members::{ClusterTarget, RunningCluster};
 use crate::planner::in_place::InPlace;
 use crate::repo::description;
 use crate::repo::workspace::Workspace;
@@ -27,7 +27,7 @@ and all checks pass again. After an interruption, run the same command: it skips
 done. A host in maintenance reboots and stays out.")]
 pub(crate) struct Reboot {
     #[command(flatten)]
-    place: Where,
+    place: ClusterTarget,
     /// The hosts
     #[arg(value_name = "HOST", group = "which")]
     hosts: Vec<String>,
@@ -57,7 +57,7 @@ The host stays out across reboots. Meanwhile `status` names it, and `rollout` re
 on hosts, `rollout --without HOST` changes the others.")]
 pub(crate) struct Service {
     #[command(flatten)]
-    place: Where,
+    place: ClusterTarget,
     /// The host
     host: String,
     /// Put the host back into service
@@ -70,7 +70,7 @@ pub(crate) struct Service {
 }
 
 pub(crate) fn reboot(workspace: &Workspace, arguments: &Reboot) -> Result<Verdict, Failure> {
-    let cluster = Running::open(workspace, &arguments.place)?;
+    let cluster = RunningCluster::open(workspace, &arguments.place)?;
     let waivers = arguments.anyway.waivers(arguments.consent.yes);
     let observed = observe(workspace, &cluster, waivers, true)?;
     let mut chosen = observed.named(&arguments.hosts)?;
@@ -80,8 +80,8 @@ pub(crate) fn reboot(workspace: &Workspace, arguments: &Reboot) -> Result<Verdic
     }));
     if chosen.is_empty() {
         // A host that does not answer may need one.
-        let silent = observed.silent.iter().map(|(host, _)| host.clone());
-        observed.named(&Vec::from_iter(silent))?;
+        let unreachable = observed.unreachable.iter().map(|(host, _)| host.clone());
+        observed.named(&Vec::from_iter(unreachable))?;
         print("nothing to do: no host needs a reboot\n")?;
         return Ok(Verdict::Fine);
     }
@@ -98,7 +98,7 @@ pub(crate) fn reboot(workspace: &Workspace, arguments: &Reboot) -> Result<Verdic
 }
 
 pub(crate) fn maintenance(workspace: &Workspace, arguments: &Service) -> Result<Verdict, Failure> {
-    let cluster = Running::open(workspace, &arguments.place)?;
+    let cluster = RunningCluster::open(workspace, &arguments.place)?;
     let waivers = arguments.anyway.waivers(arguments.consent.yes);
     let observed = observe(workspace, &cluster, waivers, !arguments.end)?;
     let host = observed.named(std::slice::from_ref(&arguments.host))?[0];
@@ -115,7 +115,7 @@ pub(crate) fn maintenance(workspace: &Workspace, arguments: &Service) -> Result<
 /// The cluster, with what is unavailable while each host is out.
 fn observe<'c>(
     workspace: &Workspace,
-    cluster: &'c Running,
+    cluster: &'c RunningCluster,
     waivers: Waivers,
     needs_roles: bool,
 ) -> Result<InPlace<'c>, Failure> {
@@ -131,8 +131,11 @@ fn observe<'c>(
     let outages = loss::outages(&checked);
     for host in &mut observed.hosts {
         let stopped = outages.get(host.name.as_str()).into_iter().flatten();
-        let stopped =
-            stopped.filter(|name| plan.order.iter().any(|turn| turn.component == ***name));
+        let stopped = stopped.filter(|name| {
+            plan.order
+                .iter()
+                .any(|start_step| start_step.component == ***name)
+        });
         let stopped: Vec<&str> = stopped.map(|name| name.as_str()).collect();
         if !stopped.is_empty() {
             host.warnings.push(format!(

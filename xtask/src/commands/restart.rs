@@ -3,7 +3,7 @@
 use clap::Args;
 use lurus_spec::plan::Kind;
 
-use crate::operations::members::{Running, Where, named};
+use crate::operations::members::{ClusterTarget, RunningCluster, named};
 use crate::repo::workspace::Workspace;
 use crate::run::{Anyway, Consent};
 use crate::system::outcome::{Failure, Verdict};
@@ -21,7 +21,7 @@ Examples:
 Members keep their image and variables; `rollout` deploys changes.")]
 pub(crate) struct Arguments {
     #[command(flatten)]
-    place: Where,
+    place: ClusterTarget,
     /// Components or members
     #[arg(required = true, value_name = "NAME")]
     names: Vec<String>,
@@ -32,7 +32,7 @@ pub(crate) struct Arguments {
 }
 
 pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdict, Failure> {
-    let cluster = Running::open(workspace, &arguments.place)?;
+    let cluster = RunningCluster::open(workspace, &arguments.place)?;
     let plan = &cluster.plan;
     let waivers = arguments.anyway.waivers(arguments.consent.yes);
     let mut names = Vec::new();
@@ -48,7 +48,11 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     }
     let observed = cluster.observe(waivers, |_, one| names.contains(&&one.name))?;
     let checked = observed.restart(&names)?;
-    for (host, why) in observed.silent.iter().filter(|_| cluster.on == On::Hosts) {
+    for (host, why) in observed
+        .unreachable
+        .iter()
+        .filter(|_| cluster.on == On::Hosts)
+    {
         eprint(&format!(
             "{WARNING}warning:{WARNING:#} {host} does not answer, so a load balancer there is not told of the restarts: {why}\n"
         ));

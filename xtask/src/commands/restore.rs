@@ -5,12 +5,12 @@ use clap::Args;
 use tempfile::NamedTempFile;
 
 use crate::observe::skipped_hosts;
-use crate::operations::members::{Running, Where};
+use crate::operations::members::{ClusterTarget, RunningCluster};
 use crate::operations::procedure::{Approval, Request, Run};
 use crate::repo::workspace::Workspace;
 use crate::system::outcome::{Failure, Verdict};
 use crate::system::target::On;
-use crate::system::terminal::{GOOD, print};
+use crate::system::terminal::{SUCCESS, print};
 
 /// Restore a table, a database, a store or the whole site from the backups
 #[derive(Args)]
@@ -33,7 +33,7 @@ If it is interrupted, the same command resumes it; until then `rollout` refuses.
 A recovery beside the live data starts over, so repeat it with the absolute time that it has printed.")]
 pub(crate) struct Arguments {
     #[command(flatten)]
-    place: Where,
+    place: ClusterTarget,
     /// A component that is backed up [default: the only one that takes these options]
     store: Option<String>,
     /// The point in time: `10 minutes ago`, ISO 8601, or `2026-12-20 14:05` with `UTC`, `local` or a zone such as `Europe/Berlin`
@@ -94,7 +94,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
                 .to_owned(),
         ));
     }
-    let cluster = Running::open(workspace, &arguments.place)?;
+    let cluster = RunningCluster::open(workspace, &arguments.place)?;
     if arguments.site && cluster.on != On::Hosts {
         return Err(Failure::Usage(format!(
             "`--site` works only on hosts: on {}, follow \"The whole site is lost\" in the runbook",
@@ -102,7 +102,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         )));
     }
     if arguments.offsite.is_some() || arguments.monthly.is_some() {
-        must_suit_offsite(&cluster, arguments)?;
+        check_offsite_arguments(&cluster, arguments)?;
     }
     let verb = if arguments.site {
         "restore-site"
@@ -132,7 +132,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     }
     let dump = arguments.dump.as_deref().map(Dump::begin).transpose()?;
     let mut run = Run::new(workspace, &cluster, &request)?;
-    skipped_hosts::must_be_hosts(&cluster.plan, cluster.on, &arguments.without)?;
+    skipped_hosts::ensure_hosts(&cluster.plan, cluster.on, &arguments.without)?;
     run.without = &arguments.without;
     run.images = arguments.images.as_deref();
     run.file = dump.as_ref().map(|dump| dump.partial_path.as_path());
@@ -150,18 +150,23 @@ fn month(text: &str) -> Result<String, String> {
     }
 }
 
-fn must_suit_offsite(cluster: &Running, arguments: &Arguments) -> Result<(), Failure> {
+fn check_offsite_arguments(cluster: &RunningCluster, arguments: &Arguments) -> Result<(), Failure> {
     let (folder, on) = (&cluster.plan.folder, cluster.on.name());
-    let all = cluster.plan.automations().map(|(_, own)| own);
-    let copies =
-        Vec::from_iter(all.filter(|own| own.parameters.iter().any(|one| one.name == "offsite")));
+    let all = cluster.plan.automations().map(|(_, automation)| automation);
+    let copies = Vec::from_iter(all.filter(|automation| {
+        automation
+            .parameters
+            .iter()
+            .any(|one| one.name == "offsite")
+    }));
     if copies.is_empty() {
         return Err(Failure::Usage(format!(
             "{folder} has no off-site copy on {on}: `.offsite(…)` of its backups makes one on hosts"
         )));
     }
     let store = arguments.store.as_ref();
-    let restores_data = store.is_some_and(|name| copies.iter().all(|own| own.subject != *name))
+    let restores_data = store
+        .is_some_and(|name| copies.iter().all(|automation| automation.subject != *name))
         || [&arguments.to, &arguments.database, &arguments.only]
             .into_iter()
             .any(Option::is_some)
@@ -187,10 +192,10 @@ impl<'a> Dump<'a> {
         if path.symlink_metadata().is_ok() {
             return Err(refuse("it exists: name a new file".to_owned()));
         }
-        let whole = std::path::absolute(path).map_err(|why| refuse(why.to_string()))?;
+        let absolute_path = std::path::absolute(path).map_err(|why| refuse(why.to_string()))?;
         let mut builder = tempfile::Builder::new();
         let partial = builder.prefix("lurus-dump.").suffix(".partial");
-        let partial = partial.tempfile_in(whole.parent().unwrap_or(&whole));
+        let partial = partial.tempfile_in(absolute_path.parent().unwrap_or(&absolute_path));
         let partial = partial.map_err(|why| refuse(format!("its folder: {}", why.kind())))?;
         Ok(Self {
             path,
@@ -204,7 +209,7 @@ impl<'a> Dump<'a> {
         let file = self.partial.persist_noclobber(path);
         let bytes = file.map_err(|why| why.error)?.metadata()?.len();
         print(&format!(
-            "{GOOD}written:{GOOD:#} {path}, {bytes} bytes; `pg_restore` reads it\n"
+            "{SUCCESS}written:{SUCCESS:#} {path}, {bytes} bytes; `pg_restore` reads it\n"
         ))
     }
 }

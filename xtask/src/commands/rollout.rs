@@ -80,17 +80,17 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         anyway,
         ..
     } = arguments;
-    arguments.must_apply()?;
+    arguments.check_applicable()?;
     if *on == On::Local {
         let options = local::Options {
-            only_shows: consent.plan.is_some(),
+            is_dry_run: consent.plan.is_some(),
             skips_migrations: arguments.skip_migrations,
             ..local::Options::default()
         };
         return local::up(workspace, cluster, &options);
     }
     let description = description::compiled(workspace, Some(cluster), Warnings::Hidden)?;
-    description.must_be_fresh(workspace)?;
+    description.ensure_fresh(workspace)?;
     let waivers = anyway.waivers(consent.yes);
     name_waivers(&waivers.decide(uncommitted_files(workspace, cluster)?)?)?;
     let root = workspace.runbook_root("rollout")?;
@@ -102,7 +102,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         from: arguments.from.as_ref().map(ToString::to_string),
         rolls_back: arguments.roll_back,
         starts_empty: arguments.start_empty,
-        extent: Extent::Whole,
+        extent: Extent::Full,
     };
     for compiled in &description.compiled {
         let target = on.name();
@@ -122,7 +122,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
             shell: &Shell::new(root, plan),
             images: &images.transpose()?.unwrap_or_default(),
             without: &arguments.without,
-            patience: arguments.patience,
+            timeout: arguments.patience,
             skips_migrations: arguments.skip_migrations,
             pass: &Pass::default(),
         };
@@ -145,7 +145,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
 
 impl Arguments {
     /// Refuses options that do nothing on the target.
-    fn must_apply(&self) -> Result<(), Failure> {
+    fn check_applicable(&self) -> Result<(), Failure> {
         let (is_local, on_hosts) = (self.on == On::Local, self.on == On::Hosts);
         let unused = [
             ("--images", is_local && self.images.is_some()),

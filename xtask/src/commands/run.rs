@@ -4,7 +4,7 @@ use clap::Args;
 use lurus_spec::plan::Plan;
 use serde_json::json;
 
-use crate::operations::members::{Running, Where};
+use crate::operations::members::{ClusterTarget, RunningCluster};
 use crate::operations::procedure::{Approval, Request, Run};
 use crate::repo::workspace::Workspace;
 use crate::system::format::{Format, json_lines};
@@ -19,7 +19,7 @@ Examples:
   cargo xtask run shop rebuild pg-2    copy the primary's data to this replica again")]
 pub(crate) struct Arguments {
     #[command(flatten)]
-    place: Where,
+    place: ClusterTarget,
     /// The procedure [default: list them]
     procedure: Option<String>,
     /// Its component or member [default: the only one that has it]
@@ -44,7 +44,7 @@ fn assignment(text: &str) -> Result<(String, String), &'static str> {
 }
 
 pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdict, Failure> {
-    let cluster = Running::open(workspace, &arguments.place)?;
+    let cluster = RunningCluster::open(workspace, &arguments.place)?;
     let Some(verb) = &arguments.procedure else {
         print(&list(&cluster.plan, arguments.message_format))?;
         return Ok(Verdict::Fine);

@@ -48,12 +48,12 @@ fn run_create(workspace: &Workspace, arguments: &Create) -> Result<Verdict, Fail
 
 /// What to type instead of several words without a verb at their front. Only the word `rotate` leads to a rotation.
 fn corrected(arguments: &Create, is_cluster: impl Fn(&str) -> bool) -> String {
-    let mut words = Vec::from_iter(arguments.words.iter().map(String::as_str));
+    let mut args = Vec::from_iter(arguments.words.iter().map(String::as_str));
     let is_verb = |word: &&str| {
-        ["list", "rotate", "fetch"].contains(word) || team::Verb::WORDS.contains(word)
+        ["list", "rotate", "fetch"].contains(word) || team::Verb::NAMES.contains(word)
     };
-    let verb = words.iter().position(is_verb).map(|at| words.remove(at));
-    let rest = words.join(" ");
+    let verb = args.iter().position(is_verb).map(|at| args.remove(at));
+    let rest = args.join(" ");
     // Without it, the corrected command would go to the default target.
     let target = arguments
         .on
@@ -64,7 +64,7 @@ fn corrected(arguments: &Create, is_cluster: impl Fn(&str) -> bool) -> String {
         }
         Some(verb) => format!("run `cargo xtask secrets {verb} {rest}`"),
         None => {
-            let cluster = words
+            let cluster = args
                 .into_iter()
                 .find(|word| is_cluster(word))
                 .unwrap_or("CLUSTER");

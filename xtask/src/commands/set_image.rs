@@ -46,7 +46,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     let image = format!("{}:{tag}", entry.image.repository()).parse::<Image>();
     let mut image = image.map_err(|why| Failure::Usage(why.to_string()))?;
     if entry.image.digest().is_some() && image.digest().is_none() {
-        let pinned = registry::must_have_buildx()
+        let pinned = registry::ensure_buildx()
             .and_then(|()| registry::pinned(&image, &image).map_err(Failure::Machine));
         image = pinned.map_err(|failure| {
             failure.then(&format!(

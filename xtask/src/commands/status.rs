@@ -10,7 +10,7 @@ use crate::backend::shell::Shell;
 use crate::observe::Observer;
 use crate::observe::drift::{self, Finding, Kind, products, text};
 use crate::observe::external_probe;
-use crate::observe::health::{Vitals, table};
+use crate::observe::health::{HealthReport, table};
 use crate::observe::history::missing_commits;
 use crate::observe::journal::Journals;
 use crate::repo::commit::Checkout;
@@ -20,7 +20,7 @@ use crate::secrets::{self, Scope, Scratch};
 use crate::system::format::Format;
 use crate::system::outcome::{Failure, Verdict};
 use crate::system::target::On;
-use crate::system::terminal::{GOOD, count, eprint, print};
+use crate::system::terminal::{SUCCESS, count, eprint, print};
 use crate::system::threads::both;
 
 /// Show what does not serve, the state of a cluster, and its drift from the committed files
@@ -52,7 +52,7 @@ pub(crate) struct Arguments {
 
 pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdict, Failure> {
     let kinds = report_all(workspace, arguments).map_err(unknown)?;
-    Ok(Verdict::fine_if(kinds.is_empty()))
+    Ok(Verdict::ok_if(kinds.is_empty()))
 }
 
 /// A comparison that cannot be made ends with 2, unlike one that finds a difference.
@@ -69,7 +69,7 @@ fn unknown(failure: Failure) -> Failure {
 fn report_all(workspace: &Workspace, arguments: &Arguments) -> Result<BTreeSet<Kind>, Failure> {
     let (name, on) = (arguments.cluster.as_deref(), arguments.on.name());
     let description = description::compiled(workspace, name, Warnings::Hidden)?;
-    description.must_be_fresh(workspace)?;
+    description.ensure_fresh(workspace)?;
     let clusters = description.compiled.iter();
     let clusters =
         Vec::from_iter(clusters.filter_map(|compiled| Some((compiled, compiled.plans.get(on)?))));
@@ -91,12 +91,12 @@ fn report_all(workspace: &Workspace, arguments: &Arguments) -> Result<BTreeSet<K
             on: arguments.on,
             format: arguments.message_format,
             has_hints: true,
-            is_silent: false,
+            is_unreachable: false,
             kinds: BTreeSet::new(),
         };
         report.run()?;
         kinds.extend(report.kinds);
-        silent.extend(report.is_silent.then_some(compiled.name.as_str()));
+        silent.extend(report.is_unreachable.then_some(compiled.name.as_str()));
     }
     if kinds != BTreeSet::from([Kind::Unknown]) {
         return Ok(kinds);
@@ -118,7 +118,7 @@ struct Report<'a> {
     format: Format,
     has_hints: bool,
     /// Whether no host has answered.
-    is_silent: bool,
+    is_unreachable: bool,
     /// Of the findings so far.
     kinds: BTreeSet<Kind>,
 }
@@ -135,25 +135,25 @@ impl Report<'_> {
         } = *self;
         let shell = Shell::new(clone.above_generated(), plan);
         let (mut observed, mut drift) = drift::find(workspace, compiled, on, &shell)?;
-        let dead = BTreeSet::from_iter(observed.silent.keys().cloned());
-        self.findings(drift.silent.clone())?;
-        self.is_silent = on == On::Hosts && observed.hosts.is_empty();
+        let dead = BTreeSet::from_iter(observed.unreachable.keys().cloned());
+        self.findings(drift.unreachable.clone())?;
+        self.is_unreachable = on == On::Hosts && observed.hosts.is_empty();
         let rotations = unfinished(workspace, compiled, on)?;
         let is_rotating = !rotations.is_empty();
         self.findings(rotations)?;
         let journals = Journals::of(plan, on, &observed).map_err(Failure::Machine)?;
-        for host in &journals.behind {
+        for host in &journals.skipped_hosts {
             self.findings(vec![Finding {
                 subject: None,
                 kind: Kind::Unfinished,
-                says: format!(
+                message: format!(
                     "{host} has missed a rotation; catch it up once it is back or replaced"
                 ),
-                types: vec![format!("cargo xtask rollout {}", plan.folder)],
+                fix_commands: vec![format!("cargo xtask rollout {}", plan.folder)],
             }])?;
         }
         // The usual fixes would fetch old secrets, or drop a temporary login that is in use.
-        let has_hints = !is_rotating && journals.behind.is_subset(&dead);
+        let has_hints = !is_rotating && journals.skipped_hosts.is_subset(&dead);
         if let Some(journal) = journals.unfinished {
             // The lock is its own, and so is the rollout of a site.
             drift
@@ -162,11 +162,11 @@ impl Report<'_> {
             self.findings(vec![Finding {
                 subject: None,
                 kind: Kind::Unfinished,
-                says: format!(
+                message: format!(
                     "{}; unless it is still running, resume it before anything else",
                     journal.summary()
                 ),
-                types: vec![journal.command],
+                fix_commands: vec![journal.command],
             }])?;
             // The usual fixes would start members with half of their data.
             self.has_hints = false;
@@ -174,8 +174,8 @@ impl Report<'_> {
             let findings = journals.abandoned.iter().map(|abandoned| Finding {
                 subject: None,
                 kind: Kind::Unfinished,
-                says: abandoned.aftermath(),
-                types: vec![abandoned.command.clone()],
+                message: abandoned.consequences(),
+                fix_commands: vec![abandoned.command.clone()],
             });
             self.findings(findings.collect())?;
             self.has_hints = false;
@@ -192,14 +192,14 @@ impl Report<'_> {
         if on == On::Hosts {
             // In an incident they may be slow, and the table must not wait for them.
             let comparisons = match self.kinds.is_empty() {
-                true => products::questions(plan, &observed, &drift.running, 20),
+                true => products::queries(plan, &observed, &drift.running, 20),
                 false => Vec::new(),
             };
             let (site, vitals) = &both(
                 || external_probe::report(plan, |host| dead.contains(host)),
-                || Vitals::ask(&observer, &mut observed, comparisons),
+                || HealthReport::ask(&observer, &mut observed, comparisons),
             );
-            self.findings(vitals.causes(&[drift.silent, causes, rest.clone()].concat()))?;
+            self.findings(vitals.causes(&[drift.unreachable, causes, rest.clone()].concat()))?;
             // They would keep the questions below waiting.
             drift
                 .running
@@ -209,21 +209,21 @@ impl Report<'_> {
                 Format::Human => print(site)?,
                 Format::Json => eprint(site),
             }
-            if rest.iter().any(|finding| finding.kind == Kind::Differs) {
-                rest.splice(..0, behind(clone, vitals));
+            if rest.iter().any(|finding| finding.kind == Kind::Drifted) {
+                rest.splice(..0, outdated_checkout(clone, vitals));
             }
         }
         let ending = secrets::tls::ending(workspace, on.target(), plan)?;
-        rest.extend(ending.map(|(says, command)| Finding {
+        rest.extend(ending.map(|(message, command)| Finding {
             subject: None,
-            kind: Kind::Differs,
-            says,
-            types: vec![command],
+            kind: Kind::Drifted,
+            message,
+            fix_commands: vec![command],
         }));
         rest.extend(products::compare(&observer, &mut observed, &drift.running));
         rest.sort_by_key(|finding| finding.kind);
         if is_changing {
-            rest.iter_mut().for_each(Finding::keep_only_checked_cures);
+            rest.iter_mut().for_each(Finding::retain_safe_advice);
         }
         self.findings(rest)?;
         if !self.kinds.is_empty() {
@@ -234,7 +234,7 @@ impl Report<'_> {
         let elsewhere = (drift.services == 0 && on == On::Local)
             .then(|| format!("; `cargo xtask status {name} --on hosts` asks its hosts"));
         self.prose(&format!(
-            "{GOOD}as described:{GOOD:#} {name} on {}, {}{}\n",
+            "{SUCCESS}as described:{SUCCESS:#} {name} on {}, {}{}\n",
             on.name(),
             count(drift.services, "service"),
             elsewhere.unwrap_or_default()
@@ -256,11 +256,16 @@ impl Report<'_> {
         );
         for finding in &mut findings {
             self.kinds.insert(finding.kind);
-            finding.types.retain(|_| self.has_hints);
+            finding.fix_commands.retain(|_| self.has_hints);
             // A fix that reads secrets needs them in the clone, where they may be out of date.
-            if self.workspace.is_scratch() && finding.types.iter().any(|line| line.contains(copy)) {
-                let lines = finding.types.iter().map(|line| line.replace(copy, own));
-                finding.types = [format!("cargo xtask secrets {name}")]
+            if self.workspace.is_scratch()
+                && finding.fix_commands.iter().any(|line| line.contains(copy))
+            {
+                let lines = finding
+                    .fix_commands
+                    .iter()
+                    .map(|line| line.replace(copy, own));
+                finding.fix_commands = [format!("cargo xtask secrets {name}")]
                     .into_iter()
                     .chain(lines)
                     .collect();
@@ -277,18 +282,18 @@ impl Report<'_> {
 }
 
 /// Says if the hosts differ because this checkout is older than they are.
-fn behind(workspace: &Workspace, vitals: &Vitals<'_>) -> Vec<Finding> {
+fn outdated_checkout(workspace: &Workspace, vitals: &HealthReport<'_>) -> Vec<Finding> {
     let cluster = vitals.plan.folder.as_str();
     let missing = missing_commits(
         cluster,
         &Checkout::of(workspace, cluster),
         vitals.histories(),
     );
-    let finding = |says| Finding {
+    let finding = |message| Finding {
         subject: None,
-        kind: Kind::Differs,
-        says,
-        types: Vec::new(),
+        kind: Kind::Drifted,
+        message,
+        fix_commands: Vec::new(),
     };
     missing.into_iter().map(finding).collect()
 }
@@ -299,8 +304,8 @@ fn unfinished(workspace: &Workspace, compiled: &Compiled, on: On) -> Result<Vec<
     let findings = begun.map(|(name, command)| Finding {
         subject: None,
         kind: Kind::Unfinished,
-        says: format!("the rotation of {name} is unfinished; resume it before anything else"),
-        types: vec![command],
+        message: format!("the rotation of {name} is unfinished; resume it before anything else"),
+        fix_commands: vec![command],
     });
     Ok(findings.collect())
 }

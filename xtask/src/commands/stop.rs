@@ -3,7 +3,7 @@
 use clap::Args;
 
 use crate::backend::members;
-use crate::operations::members::{Running, Where, named};
+use crate::operations::members::{ClusterTarget, RunningCluster, named};
 use crate::planner::in_place::Toggle;
 use crate::repo::workspace::Workspace;
 use crate::run::Consent;
@@ -21,7 +21,7 @@ Of a service with a schedule, the schedule is paused and resumed. `status` repor
 stopped, and on hosts and local the next rollout starts stopped instances again.")]
 pub(crate) struct Arguments {
     #[command(flatten)]
-    place: Where,
+    place: ClusterTarget,
     /// Services or their instances
     #[arg(required = true, value_name = "NAME")]
     names: Vec<String>,
@@ -43,7 +43,7 @@ fn run(
     [verb, done]: [&str; 2],
     step: Toggle,
 ) -> Result<Verdict, Failure> {
-    let cluster = Running::open(workspace, &arguments.place)?;
+    let cluster = RunningCluster::open(workspace, &arguments.place)?;
     let mut members = Vec::new();
     for name in &arguments.names {
         members.extend(named(&cluster.plan, name)?);

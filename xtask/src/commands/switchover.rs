@@ -4,8 +4,8 @@ use clap::Args;
 use lurus_spec::plan::Plan;
 
 use crate::observe::hosts::Observed;
-use crate::observe::{Observer, Question};
-use crate::operations::members::{Running, Where, named};
+use crate::observe::{Observer, Query};
+use crate::operations::members::{ClusterTarget, RunningCluster, named};
 use crate::operations::procedure::{Approval, Request, Run};
 use crate::planner::in_place::no_switchover;
 use crate::repo::workspace::Workspace;
@@ -24,7 +24,7 @@ Examples:
   cargo xtask switchover shop redis-2          of a store with shards, name the primary that steps down")]
 pub(crate) struct Arguments {
     #[command(flatten)]
-    place: Where,
+    place: ClusterTarget,
     /// A component, or its primary [default: the only component that can switch over]
     name: Option<String>,
     /// The new primary
@@ -39,7 +39,7 @@ pub(crate) struct Arguments {
 }
 
 pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdict, Failure> {
-    let cluster = Running::open(workspace, &arguments.place)?;
+    let cluster = RunningCluster::open(workspace, &arguments.place)?;
     let (plan, on, shell) = (&cluster.plan, cluster.on, cluster.deploy_shell());
     let name = match arguments.name.as_ref().or(arguments.to.as_ref()) {
         Some(name) => name,
@@ -54,11 +54,11 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     // A replica that is down does not stand in the way.
     let primaries = || {
         let mut answers = Observed::default();
-        answers.silent.extend(observed.silent.clone());
+        answers.unreachable.extend(observed.unreachable.clone());
         let members = plan
             .members()
             .filter(|(group, _)| group.component == *component);
-        Observer::new(plan, on, &shell).ask(&mut answers, &Question::roles(members));
+        Observer::new(plan, on, &shell).ask(&mut answers, &Query::roles(members));
         among(&answers, plan, on, true, plan.members())
     };
     let before = primaries()?;

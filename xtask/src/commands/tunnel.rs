@@ -5,9 +5,9 @@ use std::num::NonZeroU16;
 use std::time::Duration;
 
 use clap::Args;
-use lurus_spec::plan::Act;
+use lurus_spec::plan::MemberAction;
 
-use crate::operations::members::{Running, Where, choose, named};
+use crate::operations::members::{ClusterTarget, RunningCluster, choose, named};
 use crate::repo::workspace::Workspace;
 use crate::system::interrupt;
 use crate::system::outcome::{Failure, Verdict};
@@ -26,7 +26,7 @@ It listens on 127.0.0.1 only. Log in with a password from generated/CLUSTER/.env
 With TLS, give psql sslmode=require.")]
 pub(crate) struct Arguments {
     #[command(flatten)]
-    place: Where,
+    place: ClusterTarget,
     /// A component or a member
     name: String,
     /// The port on this machine [default: the member's own, or any free one]
@@ -35,7 +35,7 @@ pub(crate) struct Arguments {
 }
 
 pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdict, Failure> {
-    let cluster = Running::open(workspace, &arguments.place)?;
+    let cluster = RunningCluster::open(workspace, &arguments.place)?;
     let (plan, name) = (&cluster.plan, arguments.name.as_str());
     if cluster.on == On::Local {
         return Err(Failure::Usage(format!(
@@ -51,7 +51,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
             group
                 .published
                 .first()
-                .or(first.ports.first().map(|own| &own.name)),
+                .or(first.ports.first().map(|candidate| &candidate.name)),
         ),
     };
     let no_port = || Failure::Usage(format!("{name} has no port to forward"));
@@ -77,7 +77,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
             let line = cluster
                 .on
                 .target()
-                .command(plan, member, &Act::Visit(port.clone()))
+                .command(plan, member, &MemberAction::Visit(port.clone()))
                 .ok_or_else(no_port)?;
             format!(
                 "{} {}:{remote}",

@@ -20,7 +20,7 @@ use lurus_spec::targets::compose::is_compose_file;
 use walkdir::WalkDir;
 
 use self::case::{Case, Source};
-use self::locate::Places;
+use self::locate::AvailablePrograms;
 use self::service::Project;
 use self::validators::cases;
 use crate::repo::description::clusters;
@@ -29,7 +29,7 @@ use crate::repo::workspace::Workspace;
 use crate::secrets::tls;
 use crate::system::outcome::{Failure, Verdict};
 use crate::system::stray_files::is_stray;
-use crate::system::terminal::{ERROR, GOOD, HEADING, WARNING, columns, count, eprint, print};
+use crate::system::terminal::{ERROR, HEADING, SUCCESS, WARNING, columns, count, eprint, print};
 
 /// Check the generated files with the programs that read them
 #[derive(Args)]
@@ -62,27 +62,27 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         .map(|file| Project::read(file))
         .collect::<Result<Vec<_>, _>>()?;
     make_mounts_readable(&workspace.generated)?;
-    let mut places = Places::look(&projects)?;
-    stand_in(&mut projects, places.scratch())?;
+    let mut places = AvailablePrograms::inspect(&projects)?;
+    create_placeholder_certificates(&mut projects, places.scratch())?;
     if arguments.fetch {
         places.fetch(&projects)?;
     }
     let cases = cases(&workspace.generated, &files, &projects);
-    let judged = judge_all(&cases, &places);
+    let validated = validate_all(&cases, &places);
 
     let unknown: BTreeSet<&str> = files
         .iter()
         .filter(|file| !cases.iter().any(|case| case.file == **file))
         .filter_map(|file| file.file_name())
         .collect();
-    let number = |wanted: fn(&Opinion) -> bool| judged.iter().filter(|o| wanted(o)).count();
-    let failed = number(|opinion| matches!(opinion, Opinion::Failed(..)));
-    let skipped = number(|opinion| matches!(opinion, Opinion::Skipped(_)));
+    let number = |wanted: fn(&CheckResult) -> bool| validated.iter().filter(|o| wanted(o)).count();
+    let failed = number(|opinion| matches!(opinion, CheckResult::Failed(..)));
+    let skipped = number(|opinion| matches!(opinion, CheckResult::Skipped(_)));
     print(&format!(
         "{}{}{}{} checked, {failed} failed, {skipped} skipped, {:.1} s\n",
-        table(&cases, &judged),
-        failures(&cases, &judged),
-        skips(&cases, &judged),
+        table(&cases, &validated),
+        failures(&cases, &validated),
+        skips(&cases, &validated),
         cases.len() - skipped,
         start.elapsed().as_secs_f64(),
     ))?;
@@ -94,12 +94,15 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         ));
     }
     let is_whole = !arguments.strict || skipped == 0;
-    Ok(Verdict::fine_if(failed == 0 && is_whole))
+    Ok(Verdict::ok_if(failed == 0 && is_whole))
 }
 
 /// Creates a temporary certificate if the operator has not provided one: `verify` checks the generated file, not the
 /// operator's files.
-fn stand_in(projects: &mut [Project], scratch: &Utf8Path) -> Result<(), Failure> {
+fn create_placeholder_certificates(
+    projects: &mut [Project],
+    scratch: &Utf8Path,
+) -> Result<(), Failure> {
     let made = scratch.join("provided");
     let services = projects.iter_mut().flat_map(|one| &mut one.services);
     for mount in services.flat_map(|service| &mut service.mounts) {
@@ -121,7 +124,7 @@ fn stand_in(projects: &mut [Project], scratch: &Utf8Path) -> Result<(), Failure>
 
 /// The result of a check.
 #[derive(Clone)]
-enum Opinion {
+enum CheckResult {
     Accepted(Source),
     /// The program refused the file, with this message.
     Failed(Source, String),
@@ -132,14 +135,14 @@ enum Opinion {
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 struct Skip {
     /// The message of a program that exists but cannot run; `None` if the program is missing.
-    why: Option<String>,
+    reason: Option<String>,
     /// How to get it.
-    how: String,
+    install_hint: String,
 }
 
 /// Runs all checks, as many at once as there are processors. Cases that must have the same answer are checked once. The
 /// answers are in the order of the cases.
-fn judge_all(cases: &[Case], places: &Places) -> Vec<Opinion> {
+fn validate_all(cases: &[Case], places: &AvailablePrograms) -> Vec<CheckResult> {
     let workers = thread::available_parallelism().map_or(1, usize::from);
     let mut known = BTreeMap::new();
     // For each case, the index of the case that has its answer.
@@ -161,7 +164,7 @@ fn judge_all(cases: &[Case], places: &Places) -> Vec<Opinion> {
                     // The lock is released before the check runs.
                     let next = queue.lock().expect("no judge panics").next();
                     let Some((index, case)) = next else { break };
-                    let answer = judge(case, places);
+                    let answer = validate(case, places);
                     let mut answers = answers.lock().expect("no judge panics");
                     answers.insert(index, answer);
                 }
@@ -173,26 +176,31 @@ fn judge_all(cases: &[Case], places: &Places) -> Vec<Opinion> {
     answers.collect()
 }
 
-fn judge(case: &Case, places: &Places) -> Opinion {
+fn validate(case: &Case, places: &AvailablePrograms) -> CheckResult {
     let source = match places.find(case) {
         Ok(source) => source,
-        Err(how) => return Opinion::Skipped(Skip { why: None, how }),
+        Err(install_hint) => {
+            return CheckResult::Skipped(Skip {
+                reason: None,
+                install_hint,
+            });
+        }
     };
     let end = match execute::run(case, &source, places) {
         Ok(end) => end,
-        Err(words) => return Opinion::Failed(source, words),
+        Err(output) => return CheckResult::Failed(source, output),
     };
     if source == Source::Path
         && let Some(why) = end.cannot_run()
     {
-        return Opinion::Skipped(Skip {
-            why: Some(why.to_owned()),
-            how: places.instead(case),
+        return CheckResult::Skipped(Skip {
+            reason: Some(why.to_owned()),
+            install_hint: places.instead(case),
         });
     }
     match (case.by.reads)(&source, &end) {
-        Ok(()) => Opinion::Accepted(source),
-        Err(words) => Opinion::Failed(source, words),
+        Ok(()) => CheckResult::Accepted(source),
+        Err(output) => CheckResult::Failed(source, output),
     }
 }
 
@@ -214,21 +222,21 @@ fn files(workspace: &Workspace, cluster: Option<&str>) -> Result<Vec<Utf8PathBuf
     if files.is_empty() {
         return Err(Failure::Machine(format!(
             "{} is empty: run `cargo xtask gen` first",
-            workspace.shown(&folder)
+            workspace.display_path(&folder)
         )));
     }
     Ok(files)
 }
 
-fn table(cases: &[Case], judged: &[Opinion]) -> String {
+fn table(cases: &[Case], validated: &[CheckResult]) -> String {
     let mut text = "ARTIFACT\tJUDGE\tFROM\tRESULT\n".to_owned();
-    for (case, opinion) in cases.iter().zip(judged) {
+    for (case, opinion) in cases.iter().zip(validated) {
         let (from, style, result) = match opinion {
-            Opinion::Accepted(source) => (source.to_string(), GOOD, "ok"),
-            Opinion::Failed(source, _) => (source.to_string(), ERROR, "failed"),
-            Opinion::Skipped(_) => ("-".to_owned(), WARNING, "skipped"),
+            CheckResult::Accepted(source) => (source.to_string(), SUCCESS, "ok"),
+            CheckResult::Failed(source, _) => (source.to_string(), ERROR, "failed"),
+            CheckResult::Skipped(_) => ("-".to_owned(), WARNING, "skipped"),
         };
-        let (artifact, judge) = (&case.artifact, case.by.judge);
+        let (artifact, judge) = (&case.artifact, case.by.label);
         text += &format!("{artifact}\t{judge}\t{from}\t{style}{result}{style:#}\n");
     }
     let table = columns(&text);
@@ -236,22 +244,22 @@ fn table(cases: &[Case], judged: &[Opinion]) -> String {
     format!("{HEADING}{heading}{HEADING:#}\n{rows}")
 }
 
-fn failures(cases: &[Case], judged: &[Opinion]) -> String {
+fn failures(cases: &[Case], validated: &[CheckResult]) -> String {
     /// The maximum number of lines that are shown of a program's message.
-    const MOST: usize = 8;
+    const MAX_LINES: usize = 8;
     let mut text = String::new();
-    for (case, opinion) in cases.iter().zip(judged) {
-        let Opinion::Failed(_, words) = opinion else {
+    for (case, opinion) in cases.iter().zip(validated) {
+        let CheckResult::Failed(_, output) = opinion else {
             continue;
         };
         text += &format!(
             "\n{ERROR}failed:{ERROR:#} {}, checked by {}\n",
-            case.artifact, case.by.judge
+            case.artifact, case.by.label
         );
-        for line in words.lines().take(MOST) {
+        for line in output.lines().take(MAX_LINES) {
             text += &format!("  {line}\n");
         }
-        let more = words.lines().count().saturating_sub(MOST);
+        let more = output.lines().count().saturating_sub(MAX_LINES);
         if more > 0 {
             text += &format!("  and {} more\n", count(more, "line"));
         }
@@ -262,20 +270,20 @@ fn failures(cases: &[Case], judged: &[Opinion]) -> String {
     text
 }
 
-fn skips(cases: &[Case], judged: &[Opinion]) -> String {
+fn skips(cases: &[Case], validated: &[CheckResult]) -> String {
     let mut skips: BTreeMap<(&str, &Skip), usize> = BTreeMap::new();
-    for (case, opinion) in cases.iter().zip(judged) {
-        if let Opinion::Skipped(skip) = opinion {
-            *skips.entry((case.by.judge, skip)).or_default() += 1;
+    for (case, opinion) in cases.iter().zip(validated) {
+        if let CheckResult::Skipped(skip) = opinion {
+            *skips.entry((case.by.label, skip)).or_default() += 1;
         }
     }
     skips
         .into_iter()
-        .map(|((judge, Skip { why, how }), times)| {
+        .map(|((judge, Skip { reason, install_hint }), times)| {
             let times = count(times, "artifact");
-            let why = why.as_ref();
-            let why = why.map_or_default(|why| format!(", which cannot run here ({why})"));
-            format!("{WARNING}skipped:{WARNING:#} {judge} on {times}{why}; to get it: {how}\n")
+            let reason = reason.as_ref();
+            let reason = reason.map_or_default(|reason| format!(", which cannot run here ({reason})"));
+            format!("{WARNING}skipped:{WARNING:#} {judge} on {times}{reason}; to get it: {install_hint}\n")
         })
         .collect()
 }

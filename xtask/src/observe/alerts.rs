@@ -28,11 +28,11 @@ impl Alerts {
         on: crate::system::target::On,
         runs: impl Fn(&lurus_spec::plan::Member) -> bool,
     ) -> Option<Self> {
-        let questions = super::Question::alerts(plan, runs);
+        let questions = super::Query::alerts(plan, runs);
         let lines = Vec::from_iter(
             questions
                 .iter()
-                .filter_map(|one| on.target().asks(plan, one.member, &one.words)),
+                .filter_map(|one| on.target().query_command(plan, one.member, &one.args)),
         );
         (!lines.is_empty())
             .then(|| Self::new(&Vec::from_iter(lines.iter().map(String::as_str)), ""))
@@ -41,8 +41,8 @@ impl Alerts {
     /// The line that fails if another alert fires.
     pub(crate) fn no_new_alerts(&self) -> String {
         let known = self.known.iter().map(String::as_str);
-        let words = ["no_new_alerts", self.line.as_str()].into_iter();
-        quoted(&words.chain(known).collect::<Vec<_>>())
+        let args = ["no_new_alerts", self.line.as_str()].into_iter();
+        quoted(&args.chain(known).collect::<Vec<_>>())
     }
 }
 

@@ -93,7 +93,7 @@ impl<'p> Departures<'p> {
         let mut needed = BTreeSet::from_iter(all.iter().filter(is_needed).map(Departure::host));
         needed.retain(|host| !busy.contains(host));
         // The proxies then reload first, and forget such a replica. The only member of a store restarts without a switchover.
-        let is_move = !observed.former.is_empty() || !busy.is_empty();
+        let is_move = !observed.former_hosts.is_empty() || !busy.is_empty();
         let must_not_lead = |one: &Departure<'_>| {
             one.is_spare_replica()
                 && (is_move || one.workload.switchover.is_none())
@@ -116,7 +116,7 @@ impl<'p> Departures<'p> {
                 plan.order
                     .iter()
                     .rev()
-                    .position(|turn| turn.component == one.workload.component),
+                    .position(|start_step| start_step.component == one.workload.component),
                 one.member.host.clone(),
             )
         });
@@ -131,7 +131,7 @@ impl<'p> Departures<'p> {
     }
 
     /// Whether members are missing for a part of the rollout.
-    pub(crate) fn leave_a_gap(&self) -> bool {
+    pub(crate) fn leaves_members_missing(&self) -> bool {
         !self.early.is_empty() || !self.orphaned.is_empty()
     }
 
@@ -192,15 +192,15 @@ fn departure<'p>(
     facts: &HostFacts,
     name: &str,
 ) -> Option<Departure<'p>> {
-    let former = observed.former.iter().find(|one| one.name() == host);
-    let workload = group_of(plan, name, former.map_or(host, |one| &one.ssh.host))?;
+    let previous = observed.former_hosts.iter().find(|one| one.name() == host);
+    let workload = group_of(plan, name, previous.map_or(host, |one| &one.ssh.host))?;
     let successor = workload
         .members
         .iter()
         .find(|one| one.name.as_str() == name);
     let like = successor.or(workload.members.first())?;
-    let address = match former {
-        Some(former) => former
+    let address = match previous {
+        Some(previous) => previous
             .addresses
             .get(like.network.as_str())
             .and_then(|address| address.parse().ok()),
@@ -240,7 +240,7 @@ fn departure<'p>(
         member,
         successor,
         is_running: facts.runs(name),
-        is_on_former_host: former.is_some(),
+        is_on_former_host: previous.is_some(),
         is_carried,
     })
 }
@@ -253,7 +253,7 @@ fn orphaned<'p>(
     let answering = BTreeSet::from_iter(observed.machines().map(|(host, _)| host));
     let mut found = Vec::new();
     for settings in observed.settings() {
-        let before = Record::parse(&with_aliases(settings, &observed.former));
+        let before = Record::parse(&with_aliases(settings, &observed.former_hosts));
         for moved in relocations(plan, &before, now) {
             let is_dead =
                 !answering.contains(moved.from.as_str()) && observed.is_machine(plan, &moved.from);

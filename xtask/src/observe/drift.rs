@@ -22,9 +22,9 @@ use lurus_spec::plan::Plan;
 use lurus_spec::targets::compose::{ComposeFile, is_compose_file};
 
 use crate::backend::docker::LocalProject;
-use crate::backend::runtime::Ask;
+use crate::backend::runtime::RunQuery;
 use crate::backend::shell::Shell;
-use crate::observe::drift::docker_host::Place;
+use crate::observe::drift::docker_host::DockerHost;
 use crate::observe::drift::docker_host::unloaded;
 use crate::observe::drift::folder::Folder;
 use crate::observe::drift::kubernetes::Cluster;
@@ -45,9 +45,9 @@ pub(crate) struct Finding {
     /// The member or the host that does not work, if it is about one.
     pub(crate) subject: Option<String>,
     pub(crate) kind: Kind,
-    pub(crate) says: String,
+    pub(crate) message: String,
     /// What to type to end it, line by line.
-    pub(crate) types: Vec<String>,
+    pub(crate) fix_commands: Vec<String>,
 }
 
 /// The kinds of findings, in the order in which they are printed.
@@ -58,7 +58,7 @@ pub(crate) enum Kind {
     /// A member does not run, or does not work.
     NotReady,
     /// Something runs that is not described, or with other settings.
-    Differs,
+    Drifted,
     /// Somebody did not answer.
     Unknown,
 }
@@ -69,7 +69,7 @@ pub(crate) struct Drift {
     /// The number of described services.
     pub(crate) services: usize,
     /// About the hosts that do not answer at all.
-    pub(crate) silent: Vec<Finding>,
+    pub(crate) unreachable: Vec<Finding>,
     pub(crate) findings: Vec<Finding>,
     pub(crate) running: BTreeSet<String>,
 }
@@ -96,7 +96,7 @@ pub(crate) fn find(
             observed,
             Drift {
                 services: cluster.size(),
-                silent: Vec::new(),
+                unreachable: Vec::new(),
                 findings,
                 running,
             },
@@ -113,20 +113,20 @@ pub(crate) fn find(
     ];
     let (observed, places) = both(
         || observer.observe(&topics),
-        || places(workspace, compiled, on),
+        || docker_hosts(workspace, compiled, on),
     );
-    let drift = of_places(plan, &places?, &observed);
+    let drift = from_hosts(plan, &places?, &observed);
     Ok((observed, drift))
 }
 
 /// The engines of a cluster, with the files that are committed for each.
-fn places<'c>(
+fn docker_hosts<'c>(
     workspace: &Workspace,
     compiled: &'c Compiled,
     on: On,
-) -> Result<Vec<Place<'c>>, Failure> {
+) -> Result<Vec<DockerHost<'c>>, Failure> {
     let folder = format!("{}/{}/", compiled.name, on.name());
-    let mut places: BTreeMap<&str, Place<'c>> = BTreeMap::new();
+    let mut places: BTreeMap<&str, DockerHost<'c>> = BTreeMap::new();
     for (path, file) in compiled.tree.iter() {
         let Some(path) = path.as_str().strip_prefix(folder.as_str()) else {
             continue;
@@ -159,14 +159,17 @@ fn places<'c>(
     Ok(places.into_values().collect())
 }
 
-fn of_places(plan: &Plan, places: &[Place<'_>], observed: &Observed) -> Drift {
+fn from_hosts(plan: &Plan, places: &[DockerHost<'_>], observed: &Observed) -> Drift {
     let mut drift = Drift::default();
     for place in places {
         let host = place.host.unwrap_or(LOCAL);
         drift.services += place.project.started().count();
-        drift
-            .silent
-            .extend(observed.silent.get(host).map(|why| place.silent(why)));
+        drift.unreachable.extend(
+            observed
+                .unreachable
+                .get(host)
+                .map(|why| place.unreachable_finding(why)),
+        );
         if let Some(facts) = observed.hosts.get(host) {
             let (findings, running) = place.compare(plan, facts);
             drift.findings.extend(findings);
@@ -182,10 +185,10 @@ fn of_places(plan: &Plan, places: &[Place<'_>], observed: &Observed) -> Drift {
 impl Finding {
     /// During a rollout or maintenance, instances are drained and primaries are moved on purpose. A shell command would undo that,
     /// without the lock and the checks of Lurus's own commands.
-    pub(crate) fn keep_only_checked_cures(&mut self) {
+    pub(crate) fn retain_safe_advice(&mut self) {
         let is_checked = |line: &String| line.starts_with("cargo xtask ");
-        if self.kind == Kind::Differs && !self.types.iter().all(is_checked) {
-            self.types.clear();
+        if self.kind == Kind::Drifted && !self.fix_commands.iter().all(is_checked) {
+            self.fix_commands.clear();
         }
     }
 
@@ -194,8 +197,8 @@ impl Finding {
             "cluster": cluster,
             "on": on,
             "kind": self.kind.to_string(),
-            "says": self.says,
-            "type": self.types,
+            "says": self.message,
+            "type": self.fix_commands,
         });
         format!("{line}\n")
     }
@@ -206,7 +209,7 @@ impl fmt::Display for Kind {
         f.write_str(match self {
             Kind::Unfinished => "unfinished",
             Kind::NotReady => "not ready",
-            Kind::Differs => "differs",
+            Kind::Drifted => "differs",
             Kind::Unknown => "unknown",
         })
     }
@@ -218,17 +221,23 @@ pub(crate) fn text(findings: &[Finding]) -> String {
     for (
         at,
         Finding {
-            kind, says, types, ..
+            kind,
+            message,
+            fix_commands,
+            ..
         },
     ) in findings.iter().enumerate()
     {
         let style = match kind {
             Kind::Unfinished | Kind::NotReady => ERROR,
-            Kind::Differs | Kind::Unknown => WARNING,
+            Kind::Drifted | Kind::Unknown => WARNING,
         };
-        out += &format!("{style}{kind}:{style:#} {says}\n");
-        if findings.get(at + 1).is_none_or(|next| &next.types != types) {
-            out.extend(types.iter().map(|line| format!("    {line}\n")));
+        out += &format!("{style}{kind}:{style:#} {message}\n");
+        if findings
+            .get(at + 1)
+            .is_none_or(|next| &next.fix_commands != fix_commands)
+        {
+            out.extend(fix_commands.iter().map(|line| format!("    {line}\n")));
         }
     }
     out
@@ -240,7 +249,7 @@ fn rollout(plan: &Plan) -> Vec<String> {
 }
 
 /// The first ones, and the number of the others.
-pub(crate) fn few<T: AsRef<str>>(all: &[T]) -> String {
+pub(crate) fn abbreviate<T: AsRef<str>>(all: &[T]) -> String {
     const NAMED: usize = 5;
     let named: Vec<&str> = all.iter().take(NAMED).map(AsRef::as_ref).collect();
     let named = named.join(", ");

@@ -6,13 +6,13 @@ use std::net::{IpAddr, Ipv6Addr, UdpSocket};
 use std::process::Command;
 
 use lurus_spec::model::public::{bracketed, is_public};
-use lurus_spec::plan::{Member, Outside, Plan};
+use lurus_spec::plan::{ExternalClients, Member, Plan};
 
 use crate::system::remote::each;
 use crate::system::terminal::WARNING;
 
 /// One instance of an edge, with the first of its domain names that has a route.
-pub(crate) struct Entrance<'p> {
+pub(crate) struct EdgeInstance<'p> {
     pub(crate) member: &'p Member,
     name: String,
     /// A path that the edge does not answer with its own 404. `None` if it serves only gRPC.
@@ -24,13 +24,13 @@ pub(crate) struct Entrance<'p> {
     pub(crate) is_open: bool,
 }
 
-pub(crate) fn entrances(plan: &Plan) -> Vec<Entrance<'_>> {
+pub(crate) fn edge_instances(plan: &Plan) -> Vec<EdgeInstance<'_>> {
     let entrances = plan.members().filter_map(|(edge, member)| {
         let path = |name: &String| edge.site_paths.get(name).map(String::as_str);
         let sites = edge.sites.iter();
         let (name, port) = sites.min_by_key(|(name, _)| path(name).is_none())?;
         let mut openings = plan.ingress.iter();
-        Some(Entrance {
+        Some(EdgeInstance {
             member,
             floating: plan
                 .floating
@@ -43,23 +43,25 @@ pub(crate) fn entrances(plan: &Plan) -> Vec<Entrance<'_>> {
             port: member.port(port)?.get(),
             is_open: !edge.needs_proxy_protocol
                 && openings.any(|open| {
-                    open.group == edge.name && open.port == *port && open.from == Outside::Anyone
+                    open.group == edge.name
+                        && open.port == *port
+                        && open.from == ExternalClients::Anyone
                 }),
         })
     });
     entrances.collect()
 }
 
-enum Answer {
+enum ProbeResult {
     Status(u16),
     /// With curl's reason.
     None(String),
-    NotAsked(&'static str),
+    Skipped(&'static str),
 }
 
 /// The lines about all entrances, except those on hosts that are down. It asks no DNS, which may still lead to another site.
 pub(crate) fn report(plan: &Plan, is_down: impl Fn(&str) -> bool) -> String {
-    let entrances = entrances(plan);
+    let entrances = edge_instances(plan);
     let mut requests = BTreeMap::new();
     for entrance in entrances
         .iter()
@@ -102,12 +104,14 @@ pub(crate) fn report(plan: &Plan, is_down: impl Fn(&str) -> bool) -> String {
 }
 
 /// What stands before and after the addresses.
-fn sentence(url: &str, is_public: bool, answer: &Answer) -> (String, String) {
+fn sentence(url: &str, is_public: bool, answer: &ProbeResult) -> (String, String) {
     let warning = format!("{WARNING}warning:{WARNING:#} {url}");
     let unnamed = "for the internet, write `public` or `public_nat` of each host in spec/";
     match answer {
-        Answer::Status(status @ 500..) => (format!("{warning} answers {status}"), String::new()),
-        Answer::Status(status) => {
+        ProbeResult::Status(status @ 500..) => {
+            (format!("{warning} answers {status}"), String::new())
+        }
+        ProbeResult::Status(status) => {
             let end = if is_public {
                 ""
             } else {
@@ -118,7 +122,7 @@ fn sentence(url: &str, is_public: bool, answer: &Answer) -> (String, String) {
                 end.to_owned(),
             )
         }
-        Answer::None(why) => {
+        ProbeResult::None(why) => {
             let advice = if is_public {
                 "if the edge runs, check the provider's firewall"
             } else {
@@ -129,23 +133,23 @@ fn sentence(url: &str, is_public: bool, answer: &Answer) -> (String, String) {
                 format!(": {why}; {advice}"),
             )
         }
-        Answer::NotAsked(why) => (
+        ProbeResult::Skipped(why) => (
             format!("from this machine: {url} was not requested"),
             format!(", because {why}"),
         ),
     }
 }
 
-fn request(entrance: &Entrance<'_>, ip: IpAddr) -> Answer {
-    let Entrance { name, port, .. } = entrance;
+fn request(entrance: &EdgeInstance<'_>, ip: IpAddr) -> ProbeResult {
+    let EdgeInstance { name, port, .. } = entrance;
     if !entrance.is_open {
-        return Answer::NotAsked("the edge admits only some networks or proxies");
+        return ProbeResult::Skipped("the edge admits only some networks or proxies");
     }
     let Some(path) = entrance.path else {
-        return Answer::NotAsked("the edge has only gRPC routes");
+        return ProbeResult::Skipped("the edge has only gRPC routes");
     };
     if ip.is_ipv6() && !has_route(ip) {
-        return Answer::NotAsked("this machine has no IPv6 route there");
+        return ProbeResult::Skipped("this machine has no IPv6 route there");
     }
     let mut curl = Command::new("curl");
     // A certificate that is still to come has its own warning, and the request carries nothing secret.
@@ -157,19 +161,19 @@ fn request(entrance: &Entrance<'_>, ip: IpAddr) -> Answer {
     let ended = match curl.output() {
         Ok(ended) => ended,
         Err(error) if error.kind() == ErrorKind::NotFound => {
-            return Answer::NotAsked("curl is not installed");
+            return ProbeResult::Skipped("curl is not installed");
         }
-        Err(_) => return Answer::NotAsked("curl does not start"),
+        Err(_) => return ProbeResult::Skipped("curl does not start"),
     };
     match (
         String::from_utf8_lossy(&ended.stdout).parse(),
         ended.status.code(),
     ) {
-        (Ok(status @ 100..), _) => Answer::Status(status),
-        (_, Some(7)) => Answer::None(format!("no connection to port {port}")),
-        (_, Some(28)) => Answer::None(format!("port {port} does not answer")),
-        (_, Some(35)) => Answer::None("the TLS handshake fails".to_owned()),
-        _ => Answer::None(format!("curl ends with {}", ended.status)),
+        (Ok(status @ 100..), _) => ProbeResult::Status(status),
+        (_, Some(7)) => ProbeResult::None(format!("no connection to port {port}")),
+        (_, Some(28)) => ProbeResult::None(format!("port {port} does not answer")),
+        (_, Some(35)) => ProbeResult::None("the TLS handshake fails".to_owned()),
+        _ => ProbeResult::None(format!("curl ends with {}", ended.status)),
     }
 }
 
@@ -198,15 +202,15 @@ mod tests {
             .flat_map(|group| &mut group.members)
         {
             member.address = "127.0.0.1".parse().unwrap();
-            for own in &mut member.ports {
-                own.port = closed.port().to_string().parse().unwrap();
+            for port in &mut member.ports {
+                port.port = closed.port().to_string().parse().unwrap();
             }
         }
-        let said = report(&plan, |host| host != "node-1");
+        let message = report(&plan, |host| host != "node-1");
         let refused = "cannot be reached from this machine at 127.0.0.1: no connection";
         assert!(
-            said.contains(refused) || said.contains("curl is not installed"),
-            "{said}"
+            message.contains(refused) || message.contains("curl is not installed"),
+            "{message}"
         );
         plan.ingress.clear();
         assert!(report(&plan, |_| false).contains("admits only some networks"));

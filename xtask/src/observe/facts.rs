@@ -26,7 +26,7 @@ pub(crate) type Files = Arc<BTreeMap<String, String>>;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct HostFacts {
     /// How many seconds its clock is ahead of this machine's.
-    pub(crate) ahead: i64,
+    pub(crate) clock_skew: i64,
     /// Why root cannot be had; empty if it can.
     pub(crate) sudo: String,
     pub(crate) addresses: Vec<String>,
@@ -48,13 +48,13 @@ pub(crate) struct HostFacts {
     /// Its running containers that do not belong to the cluster.
     pub(crate) foreign: Vec<String>,
     /// Members whose containers were made from another folder than the cluster's.
-    pub(crate) elsewhere: BTreeSet<String>,
+    pub(crate) foreign_containers: BTreeSet<String>,
     /// The volumes of the cluster that are not empty, as its compose file names them.
     pub(crate) volumes: BTreeSet<String>,
     /// How its system differs from the files that it has.
     pub(crate) drift: Vec<String>,
     /// Whether Docker answers.
-    pub(crate) has_engine: bool,
+    pub(crate) has_docker: bool,
     /// Why its containers are unknown.
     pub(crate) docker_error: Option<String>,
     /// Where it has the cluster's files, or would have them.
@@ -64,7 +64,7 @@ pub(crate) struct HostFacts {
     /// The compose project of the files in the cluster's folder.
     pub(crate) project: String,
     /// The free disk space of Docker, in MiB.
-    pub(crate) room: Option<u64>,
+    pub(crate) free_disk_mib: Option<u64>,
     pub(crate) capacity: Capacity,
     /// Its last entry, and its last rollout.
     pub(crate) history: History,
@@ -93,7 +93,7 @@ pub(crate) struct HostFacts {
     /// The settings that it was deployed with: two during an unfinished rollout, and none if other tools have copied its files.
     pub(crate) settings: BTreeSet<String>,
     /// The settings of interrupted rollouts, which may name hosts that no others do.
-    pub(crate) remembered: BTreeSet<String>,
+    pub(crate) interrupted_settings: BTreeSet<String>,
     /// What unfinished rollouts have installed. Members may have read any of it.
     pub(crate) attempts: Vec<Files>,
     /// The instances that fail their readiness check, and the members whose checks have not answered.
@@ -120,7 +120,7 @@ pub(crate) struct HostFacts {
 pub(crate) struct Exposure {
     /// Empty if the host could not list them.
     pub(crate) addresses: Vec<IpAddr>,
-    pub(crate) takes_passwords: bool,
+    pub(crate) allows_passwords: bool,
 }
 
 impl Exposure {
@@ -137,7 +137,7 @@ impl Exposure {
                 .lines()
                 .filter_map(|line| line.parse().ok())
                 .collect(),
-            takes_passwords: sshd.contains("authentication yes") && !needs_key,
+            allows_passwords: sshd.contains("authentication yes") && !needs_key,
         }
     }
 }
@@ -210,11 +210,11 @@ impl HostFacts {
         let Some(release) = today.services.get(member) else {
             return false;
         };
-        let former = applied
+        let previous = applied
             .get(COMPOSE)
             .and_then(|text| ComposeFile::read(text).ok());
         let was_applied = applied.contains_key(&format!("migrate-{name}.sh"))
-            && former.is_some_and(|file| file.services.get(member) == Some(release));
+            && previous.is_some_and(|file| file.services.get(member) == Some(release));
         let succeeded = self.note(&format!("migrated-{name}"));
         let digest = self.digests.get(member);
         !was_applied && !digest.is_some_and(|digest| succeeded.starts_with(digest))
@@ -234,7 +234,7 @@ impl HostFacts {
 
     pub(crate) fn has_container(&self, member: &str) -> bool {
         let mut containers = self.containers.iter();
-        containers.any(|own| own.container.service == member)
+        containers.any(|container| container.container.service == member)
     }
 
     pub(crate) fn has_volumes(&self, group: &Workload, member: &Member) -> bool {

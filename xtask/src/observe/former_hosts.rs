@@ -16,7 +16,7 @@ pub(crate) struct FormerHost {
     /// By network.
     pub(crate) addresses: BTreeMap<String, String>,
     /// Those that no described host has taken over.
-    own_addresses: Vec<String>,
+    released_addresses: Vec<String>,
     /// Its answer, or why there is none.
     pub(crate) facts: Result<HostFacts, String>,
 }
@@ -27,7 +27,7 @@ impl FormerHost {
     }
 
     pub(crate) fn is(&self, facts: &HostFacts) -> bool {
-        self.own_addresses
+        self.released_addresses
             .iter()
             .any(|address| facts.addresses.contains(address))
     }
@@ -84,7 +84,7 @@ pub(crate) fn find<'t>(
                     .get(name)
                     .is_some_and(|facts| facts.settings.contains(text))
             };
-            let own_addresses = Vec::from_iter(
+            let released_addresses = Vec::from_iter(
                 addresses
                     .values()
                     .filter(|one| !known.contains(*one))
@@ -100,7 +100,7 @@ pub(crate) fn find<'t>(
                         addresses.get(one.network.as_str()) == Some(&one.address.to_string())
                     })
             };
-            if own_addresses.is_empty()
+            if released_addresses.is_empty()
                 || !used.contains(name.as_str())
                 || keeps_members()
                 || is_readdressed()
@@ -115,7 +115,7 @@ pub(crate) fn find<'t>(
             }
             let value = |option| recorded(&before, subject, option).pop();
             // ~/.ssh/config may lead to the new machine by now.
-            let own_address = own_addresses.first().filter(|_| alias != *name);
+            let own_address = released_addresses.first().filter(|_| alias != *name);
             let options = [
                 (
                     "HostName",
@@ -134,7 +134,7 @@ pub(crate) fn find<'t>(
                     options: options.collect(),
                 },
                 addresses,
-                own_addresses,
+                released_addresses,
                 facts: Err("it is left out".to_owned()),
             });
         }

@@ -12,12 +12,12 @@ use lurus_spec::plan::{Plan, Workload};
 use serde_json::Value;
 
 use crate::observe::drift::member_lists::MemberLists;
-use crate::observe::drift::{Finding, Kind, few};
+use crate::observe::drift::{Finding, Kind, abbreviate};
 use crate::observe::facts::read::readiness;
 use crate::observe::history::History;
 use crate::observe::hosts::Observed;
 use crate::observe::reply::Reply;
-use crate::observe::{Observer, Question};
+use crate::observe::{Observer, Query};
 use crate::system::remote::last_line;
 
 /// With less free space, stores refuse writes.
@@ -26,7 +26,7 @@ const FULL_KIB: u64 = 512 * 1024;
 /// The questions that show whether a member works.
 const CHECKS: [&str; 2] = ["health", "summary"];
 
-pub(crate) struct Vitals<'p> {
+pub(crate) struct HealthReport<'p> {
     pub(crate) plan: &'p Plan,
     observed: &'p Observed,
     /// The image of each running member.
@@ -45,17 +45,17 @@ struct Disk<'v> {
     mount: &'v str,
 }
 
-impl<'p> Vitals<'p> {
+impl<'p> HealthReport<'p> {
     /// Lets the hosts run their checks, in one round with these questions.
     pub(crate) fn ask(
         observer: &Observer<'p>,
         observed: &'p mut Observed,
-        mut questions: Vec<Question<'p>>,
+        mut questions: Vec<Query<'p>>,
     ) -> Self {
-        questions.extend(MemberLists::questions(observer.plan, |one| {
+        questions.extend(MemberLists::queries(observer.plan, |one| {
             observed.runs(one)
         }));
-        observer.ask_with_vitals(observed, &questions);
+        observer.query_with_health(observed, &questions);
         let observed = &*observed;
         Self {
             lists: MemberLists::of(observer.plan, observed, |one| observed.runs(one)),
@@ -67,7 +67,7 @@ impl<'p> Vitals<'p> {
         let hosts = observed
             .hosts
             .iter()
-            .filter(|(host, _)| !observed.silent.contains_key(*host));
+            .filter(|(host, _)| !observed.unreachable.contains_key(*host));
         let containers = hosts.clone().flat_map(|(_, facts)| &facts.containers);
         let running = containers.filter(|one| one.container.state == "running");
         Self {
@@ -100,7 +100,7 @@ impl<'p> Vitals<'p> {
     fn has_answered(&self, host: &str) -> bool {
         let facts = self.observed.hosts.get(host);
         facts.is_some_and(|facts| facts.docker_error.is_none())
-            && !self.observed.silent.contains_key(host)
+            && !self.observed.unreachable.contains_key(host)
     }
 
     fn serves(&self, group: &Workload, member: &str) -> bool {
@@ -144,12 +144,12 @@ impl<'p> Vitals<'p> {
 
     fn disks(&self) -> BTreeSet<Disk<'_>> {
         let disks = self.lines("disks").filter_map(|(host, line)| {
-            let mut words = line.split(' ');
+            let mut fields = line.split(' ');
             Some(Disk {
-                percent: words.next()?.parse().ok()?,
-                free_kib: words.next()?.parse().ok()?,
+                percent: fields.next()?.parse().ok()?,
+                free_kib: fields.next()?.parse().ok()?,
                 host,
-                mount: words.next()?,
+                mount: fields.next()?,
             })
         });
         disks.collect()
@@ -185,7 +185,7 @@ impl<'p> Vitals<'p> {
             let cut_off = Vec::from_iter(cut_off.map(|(host, _)| host));
             if !cut_off.is_empty() {
                 causes.push((
-                    format!("{peer} cannot be reached from {}", few(&cut_off)),
+                    format!("{peer} cannot be reached from {}", abbreviate(&cut_off)),
                     None,
                 ));
             }
@@ -227,7 +227,7 @@ impl<'p> Vitals<'p> {
             match self.holders(&address).as_deref() {
                 Some([]) => causes.push((format!("no host that answers holds {address}"), None)),
                 Some(hosts @ [_, _, ..]) => causes.push((
-                    format!("several hosts hold {address}: {}", few(hosts)),
+                    format!("several hosts hold {address}: {}", abbreviate(hosts)),
                     None,
                 )),
                 Some([_]) | None => {}
@@ -242,27 +242,28 @@ impl<'p> Vitals<'p> {
                 probes.entry(what).or_insert((Vec::new(), why)).0.push(host);
             }
         }
-        causes.extend(
-            probes.iter().map(|(what, (hosts, why))| {
-                (format!("{what} fails on {}: {why}", few(hosts)), None)
-            }),
-        );
-        let causes = causes.into_iter().map(|(says, hint)| Finding {
+        causes.extend(probes.iter().map(|(what, (hosts, why))| {
+            (
+                format!("{what} fails on {}: {why}", abbreviate(hosts)),
+                None,
+            )
+        }));
+        let causes = causes.into_iter().map(|(message, hint)| Finding {
             subject: None,
             kind: Kind::NotReady,
-            says,
-            types: Vec::from_iter(hint),
+            message,
+            fix_commands: Vec::from_iter(hint),
         });
-        let silent = self
+        let unreachable = self
             .observed
-            .silent
+            .unreachable
             .iter()
             .filter(|(host, _)| !is_known(host));
-        let silent = silent.map(|(host, why)| Finding {
+        let unreachable = unreachable.map(|(host, why)| Finding {
             subject: None,
             kind: Kind::Unknown,
-            says: format!("{host} cannot run its checks: {why}"),
-            types: Vec::new(),
+            message: format!("{host} cannot run its checks: {why}"),
+            fix_commands: Vec::new(),
         });
         self.lists
             .findings
@@ -270,7 +271,7 @@ impl<'p> Vitals<'p> {
             .cloned()
             .chain(causes)
             .chain(self.unanswered(is_known))
-            .chain(silent)
+            .chain(unreachable)
             .collect()
     }
 

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use lurus_spec::literal::{Name, Size};
-use lurus_spec::plan::member_list::Listed;
+use lurus_spec::plan::member_list::ListedMember;
 use lurus_spec::plan::{Member, Plan, Workload};
 use lurus_spec::settings::{NAME, Record};
 
@@ -25,14 +25,14 @@ pub(crate) struct Observed {
     /// The described hosts that have answered the first round.
     pub(crate) hosts: BTreeMap<String, HostFacts>,
     /// The hosts that have missed a round, each with the reason.
-    pub(crate) silent: BTreeMap<String, String>,
+    pub(crate) unreachable: BTreeMap<String, String>,
     /// On K3S, how many members of each group are ready, or why Kubernetes does not say.
     pub(crate) ready_pods: Option<Result<BTreeMap<String, u64>, String>>,
-    pub(crate) former: Vec<FormerHost>,
+    pub(crate) former_hosts: Vec<FormerHost>,
     /// Of the volumes that a move copies, as far as their hosts have measured them in time.
     pub(crate) volume_sizes: BTreeMap<String, Size>,
     /// The member list of each store whose members agree on one.
-    pub(crate) lists: BTreeMap<Name, Vec<Listed>>,
+    pub(crate) lists: BTreeMap<Name, Vec<ListedMember>>,
     /// Whether each store that has no such list, and lacks members, has a quorum.
     pub(crate) quorums: BTreeMap<Name, Answer>,
     /// The servers that a load balancer has drained.
@@ -43,7 +43,7 @@ pub(crate) struct Observed {
     pub(crate) alerts: Option<Alerts>,
     /// The components that were seen to pass their own checks.
     pub(crate) healthy: BTreeSet<Name>,
-    /// The replies to other [questions](super::Question), by their names.
+    /// The replies to other [questions](super::Query), by their names.
     pub(crate) replies: BTreeMap<(String, Instance), Reply>,
 }
 
@@ -60,7 +60,7 @@ impl Observed {
 
     #[cfg(test)]
     pub(crate) fn answering<'m>(
-        questions: impl IntoIterator<Item = super::Question<'m>>,
+        questions: impl IntoIterator<Item = super::Query<'m>>,
         output: &str,
     ) -> Self {
         let mut observed = Self::default();
@@ -74,7 +74,7 @@ impl Observed {
     }
 
     /// The hosts that a rotation has left out, as any host knows.
-    pub(crate) fn behind(&self) -> BTreeSet<String> {
+    pub(crate) fn skipped_hosts(&self) -> BTreeSet<String> {
         let marks = self.hosts.values().flat_map(|facts| &facts.marks);
         let hosts = marks.filter_map(|mark| mark.strip_prefix(skipped_hosts::PREFIX));
         hosts.map(str::to_owned).collect()
@@ -93,7 +93,7 @@ impl Observed {
         let hosts = self.hosts.iter();
         let without_docker =
             hosts.filter_map(|(host, facts)| Some((host, facts.docker_error.as_ref()?)));
-        let all = without_docker.chain(&self.silent);
+        let all = without_docker.chain(&self.unreachable);
         all.map(|(host, why)| (host.as_str(), why.as_str()))
             .collect()
     }
@@ -139,19 +139,19 @@ impl Observed {
 
     /// All that have answered, described or not.
     pub(crate) fn machines(&self) -> impl Iterator<Item = (&str, &HostFacts)> {
-        let former = self
-            .former
+        let previous = self
+            .former_hosts
             .iter()
             .filter_map(|host| Some((host.name(), host.facts.as_ref().ok()?)));
         self.hosts
             .iter()
             .map(|(host, facts)| (host.as_str(), facts))
-            .chain(former)
+            .chain(previous)
     }
 
     pub(crate) fn machine(&self, name: &str) -> Option<&HostFacts> {
-        let former = || {
-            self.former
+        let previous = || {
+            self.former_hosts
                 .iter()
                 .find(|host| host.name() == name)?
                 .facts
@@ -160,14 +160,14 @@ impl Observed {
         };
         self.hosts
             .get(name)
-            .or_else(former)
+            .or_else(previous)
             .or_else(|| self.hosts.get(LOCAL))
     }
 
     /// Whether a host of earlier settings is still called so. It is not if a described host has its addresses.
     pub(crate) fn is_machine(&self, plan: &Plan, name: &str) -> bool {
         plan.inventory.find_host(name).is_some()
-            || self.former.iter().any(|host| host.name() == name)
+            || self.former_hosts.iter().any(|host| host.name() == name)
     }
 
     /// Every version that a described host has, or else a former one. Hosts that a rollout has not reached have other ones than the rest.
@@ -175,7 +175,7 @@ impl Observed {
         let mut all = BTreeSet::from_iter(
             self.hosts
                 .values()
-                .flat_map(|facts| facts.settings.iter().chain(&facts.remembered)),
+                .flat_map(|facts| facts.settings.iter().chain(&facts.interrupted_settings)),
         );
         if all.is_empty() {
             all.extend(self.machines().flat_map(|(_, facts)| &facts.settings));
@@ -185,7 +185,7 @@ impl Observed {
 
     /// Of these, the lines about former hosts and about where stores were. A command line cannot take all of a large cluster's.
     pub(crate) fn placements(&self, plan: &Plan) -> BTreeSet<String> {
-        let is_former = |name: &str| self.former.iter().any(|host| host.ssh.host == name);
+        let is_former = |name: &str| self.former_hosts.iter().any(|host| host.ssh.host == name);
         let has_data = |name: &str| {
             plan.workloads
                 .iter()
@@ -193,7 +193,7 @@ impl Observed {
         };
         // They stand for all components without data.
         let names =
-            Vec::from_iter(self.former.iter().map(|host| host.ssh.host.as_str())).join(", ");
+            Vec::from_iter(self.former_hosts.iter().map(|host| host.ssh.host.as_str())).join(", ");
         let lines = |settings: &String| {
             let lines =
                 settings
@@ -217,7 +217,7 @@ impl Observed {
     }
 
     /// The member that an entry of a list stands for. On a machine that has not answered, its ID stands for the host.
-    pub(crate) fn instance_of(&self, entry: &Listed) -> Instance {
+    pub(crate) fn instance_of(&self, entry: &ListedMember) -> Instance {
         let machine = self.machines().find(|(_, facts)| {
             entry
                 .addresses

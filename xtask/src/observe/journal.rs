@@ -103,13 +103,13 @@ impl Journal {
         )
     }
 
-    pub(crate) fn way_on(&self) -> String {
+    pub(crate) fn resume_advice(&self) -> String {
         let command = &self.command;
         format!("resume it with `{command}`, or add `--abandon` to that command")
     }
 
     pub(crate) fn refusal(&self) -> String {
-        format!("{}: {}", self.summary(), self.way_on())
+        format!("{}: {}", self.summary(), self.resume_advice())
     }
 
     /// For one that was abandoned.
@@ -124,7 +124,7 @@ impl Journal {
         )
     }
 
-    pub(crate) fn way_out(&self) -> String {
+    pub(crate) fn abandon_advice(&self) -> String {
         if self.empty_store().is_some() {
             return format!(
                 "run `{0}`, or keep it empty with `{0} --abandon --anyway`; \
@@ -139,8 +139,8 @@ impl Journal {
         )
     }
 
-    pub(crate) fn aftermath(&self) -> String {
-        format!("{}: {}", self.danger(), self.way_out())
+    pub(crate) fn consequences(&self) -> String {
+        format!("{}: {}", self.danger(), self.abandon_advice())
     }
 }
 
@@ -173,7 +173,7 @@ pub(crate) struct Journals {
     /// The hosts to which a rollout has brought files.
     pub(crate) deployed: BTreeSet<String>,
     /// The hosts that a rotation has left out.
-    pub(crate) behind: BTreeSet<String>,
+    pub(crate) skipped_hosts: BTreeSet<String>,
     pub(crate) unfinished: Option<Journal>,
     pub(crate) attempt: Option<Attempt>,
     /// The restores that have left members unfit to start, and the stores that wait empty for one.
@@ -198,10 +198,10 @@ impl Journals {
                 .values()
                 .find_map(HostFacts::lock_holder)
                 .map(str::to_owned),
-            behind: observed.behind(),
+            skipped_hosts: observed.skipped_hosts(),
             ..Self::default()
         };
-        for (host, why) in &observed.silent {
+        for (host, why) in &observed.unreachable {
             all.absent
                 .push((host.clone(), format!("{host} does not answer: {why}")));
         }

@@ -1,10 +1,10 @@
 //! What stores say about their members and their quorum.
 
-use lurus_spec::plan::member_list::{Listed, MemberList};
+use lurus_spec::plan::member_list::{ListedMember, MemberList};
 use lurus_spec::plan::{Member, Membership, Plan, Text, Workload};
 use lurus_spec::targets::Target;
 
-use super::Question;
+use super::Query;
 use super::hosts::Observed;
 use super::reply::Reply;
 use crate::backend::answer::Answer;
@@ -20,28 +20,28 @@ pub(crate) fn stores(plan: &Plan) -> impl Iterator<Item = (&Workload, &MemberLis
 }
 
 /// The line that runs a command of a list in a member.
-pub(crate) fn line(target: &dyn Target, plan: &Plan, member: &Member, words: &[String]) -> String {
-    let words = Vec::from_iter(words.iter().cloned().map(Text::from));
+pub(crate) fn line(target: &dyn Target, plan: &Plan, member: &Member, args: &[String]) -> String {
+    let args = Vec::from_iter(args.iter().cloned().map(Text::from));
     target
-        .asks(plan, member, &words)
+        .query_command(plan, member, &args)
         .unwrap_or_else(|| "false".to_owned())
 }
 
 /// Asks the `running` members of a group for their lists, and `with_quorum` also whether they have one.
-pub(crate) fn questions<'m>(
+pub(crate) fn queries<'m>(
     group: &Workload,
     running: &[&'m Member],
     with_quorum: bool,
-) -> Vec<Question<'m>> {
+) -> Vec<Query<'m>> {
     let mut questions = Vec::new();
     for &member in running {
         if let Some(commands) = group.membership.list.as_ref() {
-            let words = commands.list.iter().cloned().map(Text::from);
-            questions.push(Question::new(LIST, member, words.collect()).repeated());
+            let args = commands.list.iter().cloned().map(Text::from);
+            questions.push(Query::new(LIST, member, args.collect()).repeated());
         }
-        if with_quorum && let Some(words) = &group.membership.has_quorum {
+        if with_quorum && let Some(args) = &group.membership.has_quorum {
             questions.push(
-                Question::new(QUORUM, member, words.clone())
+                Query::new(QUORUM, member, args.clone())
                     .within(60)
                     .repeated(),
             );
@@ -55,7 +55,7 @@ pub(crate) fn lists(
     observed: &Observed,
     commands: &MemberList,
     members: &[&Member],
-) -> Vec<Vec<Listed>> {
+) -> Vec<Vec<ListedMember>> {
     let answers = members.iter().filter_map(|one| observed.output(LIST, one));
     let mut lists = Vec::from_iter(answers.map(commands.read));
     for list in &mut lists {
@@ -68,13 +68,13 @@ pub(crate) fn lists(
 }
 
 /// Whether an entry is that of a member on a host. An entry has no name before its first start.
-pub(crate) fn is_of(entry: &Listed, member: &Member) -> bool {
+pub(crate) fn is_of(entry: &ListedMember, member: &Member) -> bool {
     let has_name = entry.name.is_empty() || entry.name == member.name.as_str();
     has_name && entry.addresses.contains(&member.address.to_string())
 }
 
 /// How messages name an entry.
-pub(crate) fn label(entry: &Listed) -> String {
+pub(crate) fn label(entry: &ListedMember) -> String {
     let name = if entry.name.is_empty() {
         "a member that never started"
     } else {
@@ -85,12 +85,9 @@ pub(crate) fn label(entry: &Listed) -> String {
 
 /// The command that makes a survivor a cluster of its own.
 pub(crate) fn recovery(plan: &Plan, group: &Workload, survivor: &Member) -> Option<String> {
-    let words = group.membership.recover.as_ref()?;
-    let words = words.replace(Membership::NAME, survivor.name.as_str());
-    Some(format!(
-        "cargo xtask run {} {words} --on hosts",
-        plan.folder
-    ))
+    let args = group.membership.recover.as_ref()?;
+    let args = args.replace(Membership::NAME, survivor.name.as_str());
+    Some(format!("cargo xtask run {} {args} --on hosts", plan.folder))
 }
 
 /// Whether a store has a quorum, if members were asked. One yes is enough, and a no takes all of them.

@@ -9,7 +9,7 @@ use serde_json::Value;
 
 /// A node, as Kubernetes has it.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Joined {
+pub(crate) struct JoinedNode {
     pub(crate) address: String,
     pub(crate) is_server: bool,
     pub(crate) is_ready: bool,
@@ -18,7 +18,7 @@ pub(crate) struct Joined {
 
 #[derive(Debug, Default)]
 pub(crate) struct Cluster {
-    pub(crate) nodes: BTreeMap<String, Joined>,
+    pub(crate) nodes: BTreeMap<String, JoinedNode>,
     /// How many pods of CoreDNS it wants; `None` without CoreDNS.
     dns_replicas: Option<u64>,
     /// The nodes that have one.
@@ -38,13 +38,13 @@ impl Cluster {
             let (metadata, spec) = (&object["metadata"], &object["spec"]);
             let status = |list: &str, kind: &str, field: &str| {
                 let mut all = object["status"][list].as_array().into_iter().flatten();
-                let own = all.find(|own| own["type"] == kind);
-                own.map_or_default(|own| text(&own[field]))
+                let condition = all.find(|condition| condition["type"] == kind);
+                condition.map_or_default(|condition| text(&condition[field]))
             };
             match object["kind"].as_str() {
                 Some("Node") => {
                     let role = &metadata["labels"]["node-role.kubernetes.io/control-plane"];
-                    let node = Joined {
+                    let node = JoinedNode {
                         address: status("addresses", "InternalIP", "address"),
                         is_server: !role.is_null(),
                         is_ready: status("conditions", "Ready", "status") == "True",
@@ -67,11 +67,11 @@ impl Cluster {
     }
 
     /// How many pods of CoreDNS give every host one; `None` if each has it. A running cluster without that of K3S has a name service of its own.
-    pub(crate) fn wanted_dns_pods(&self, nodes: &[Node]) -> Option<usize> {
+    pub(crate) fn desired_dns_pods(&self, nodes: &[Node]) -> Option<usize> {
         let joined = |node: &Node| self.nodes.get(&node.host);
         let open = nodes
             .iter()
-            .filter(|node| joined(node).is_none_or(|own| !own.is_cordoned));
+            .filter(|node| joined(node).is_none_or(|node_state| !node_state.is_cordoned));
         let wanted = open.count().max(1);
         let ready = self.dns_nodes.iter().filter(|host| self.is_ready(host));
         let is_spread = match self.dns_replicas {

@@ -8,7 +8,7 @@ use std::io::Write as _;
 
 use lurus_spec::literal::Name;
 use lurus_spec::plan::{Index, Plan};
-use lurus_spec::targets::hosts::queries::Questions;
+use lurus_spec::targets::hosts::queries::Queries;
 use lurus_spec::targets::hosts::quoted;
 use lurus_spec::targets::k3s::{K3s, listed};
 use lurus_spec::targets::local::Local;
@@ -19,11 +19,11 @@ use super::facts::HostFacts;
 use super::facts::read::is_in_doubt;
 use super::former_hosts;
 use super::hosts::{LOCAL, Observed};
-use super::query::{ALERTS, DRAINED, Question, ROLE};
+use super::query::{ALERTS, DRAINED, Query, ROLE};
 use super::reply::{Replies, Reply};
 use super::topic::{self, Topic};
 use crate::backend::answer::Answer;
-use crate::backend::runtime::Ask;
+use crate::backend::runtime::RunQuery;
 use crate::backend::shell::Shell;
 use crate::step::Instance;
 use crate::system::remote::{self, each};
@@ -45,7 +45,7 @@ const ENDED_EARLY: &str = "its shell has ended early; if a startup file such as 
 pub(crate) struct Observer<'a> {
     pub(super) plan: &'a Plan,
     pub(super) on: On,
-    pub(super) run: Box<Ask<'a>>,
+    pub(super) run: Box<RunQuery<'a>>,
     hosts: BTreeSet<String>,
     /// The Compose file of `local`.
     file: String,
@@ -53,11 +53,11 @@ pub(crate) struct Observer<'a> {
 
 impl<'a> Observer<'a> {
     pub(crate) fn new(plan: &'a Plan, on: On, shell: &'a Shell<'a>) -> Self {
-        Self::through(plan, on, |line| shell.ask(line))
+        Self::with_runner(plan, on, |line| shell.ask(line))
     }
 
     /// With a function that runs a line in the root of the repository.
-    pub(crate) fn through(
+    pub(crate) fn with_runner(
         plan: &'a Plan,
         on: On,
         run: impl Fn(&str) -> Result<String, String> + Sync + 'a,
@@ -108,10 +108,10 @@ impl<'a> Observer<'a> {
         {
             match answer {
                 Ok(facts) => drop(observed.hosts.insert((*host).to_owned(), facts)),
-                Err(why) => drop(observed.silent.insert((*host).to_owned(), why)),
+                Err(why) => drop(observed.unreachable.insert((*host).to_owned(), why)),
             }
         }
-        let behind = observed.behind();
+        let behind = observed.skipped_hosts();
         for (host, facts) in &mut observed.hosts {
             facts.has_missed_rotation = behind.contains(host);
         }
@@ -133,7 +133,7 @@ impl<'a> Observer<'a> {
             replies.insert("marks", (self.run)(&(topic::marks() + &marks))?);
             return HostFacts::read(plan, host, replies);
         }
-        let questions = topic::questions(plan, self.on, host, topics);
+        let questions = topic::queries(plan, self.on, host, topics);
         let mut replies = self.call(host, &questions)?;
         // `status` refuses nothing, and must not keep an operator waiting.
         let is_report = topics.iter().any(|topic| matches!(topic, Topic::Drift(_)));
@@ -149,7 +149,7 @@ impl<'a> Observer<'a> {
         }
     }
 
-    fn call(&self, host: &str, questions: &Questions<'_>) -> Result<Replies, String> {
+    fn call(&self, host: &str, questions: &Queries<'_>) -> Result<Replies, String> {
         let script = NamedTempFile::new().and_then(|mut file| {
             file.write_all(b"export connection=\"$2\"\n")?;
             file.write_all(questions.script().as_bytes())?;
@@ -183,10 +183,10 @@ impl<'a> Observer<'a> {
     }
 
     /// A further round: what members say. Warns of roles, alerts and drains that stay unknown.
-    pub(crate) fn ask(&self, observed: &mut Observed, questions: &[Question<'_>]) {
-        let mut round = |questions: &[Question<'_>]| match self.on {
-            On::Hosts => self.ask_hosts(observed, questions, false),
-            On::Local | On::K3s => each(questions, |question| self.ask_member(question)),
+    pub(crate) fn ask(&self, observed: &mut Observed, questions: &[Query<'_>]) {
+        let mut round = |questions: &[Query<'_>]| match self.on {
+            On::Hosts => self.query_hosts(observed, questions, false),
+            On::Local | On::K3s => each(questions, |question| self.query_member(question)),
         };
         let mut replies = round(questions);
         let all = questions.iter().zip(&mut replies);
@@ -202,20 +202,20 @@ impl<'a> Observer<'a> {
     }
 
     /// The same, while each host also runs its checks and probes.
-    pub(super) fn ask_with_vitals(&self, observed: &mut Observed, questions: &[Question<'_>]) {
-        let replies = self.ask_hosts(observed, questions, true);
+    pub(super) fn query_with_health(&self, observed: &mut Observed, questions: &[Query<'_>]) {
+        let replies = self.query_hosts(observed, questions, true);
         self.record(observed, questions, replies);
     }
 
-    fn ask_hosts(
+    fn query_hosts(
         &self,
         observed: &mut Observed,
-        questions: &[Question<'_>],
+        questions: &[Query<'_>],
         with_vitals: bool,
     ) -> Vec<Reply> {
         let (index, dead) = (
             Index::of(self.plan),
-            BTreeSet::from_iter(observed.silent.keys().cloned()),
+            BTreeSet::from_iter(observed.unreachable.keys().cloned()),
         );
         let mut hosts = BTreeSet::from_iter(questions.iter().map(|one| one.member.host.as_str()));
         if with_vitals {
@@ -223,20 +223,20 @@ impl<'a> Observer<'a> {
         }
         hosts.retain(|host| !dead.contains(*host));
         let calls = Vec::from_iter(hosts.into_iter().map(|host| {
-            let mut call = Questions::to(self.plan, host);
+            let mut call = Queries::to(self.plan, host);
             call.define(include_str!("members.sh"));
             let numbered = questions.iter().enumerate();
             for (number, question) in numbered.filter(|(_, one)| one.member.host.as_str() == host) {
-                let command = call.inside(&index, question.member, &question.words);
+                let command = call.inside(&index, question.member, &question.args);
                 let command = match question.name.as_str() {
                     ROLE => format!("yes_or_no {command}"),
                     ALERTS => format!("patiently {command}"),
                     _ => command,
                 };
-                call.ask_within(&number.to_string(), question.seconds, &command);
+                call.add_with_timeout(&number.to_string(), question.seconds, &command);
             }
             if with_vitals {
-                call.vitals(&index, &dead);
+                call.add_health(&index, &dead);
             }
             (host, call)
         }));
@@ -247,14 +247,14 @@ impl<'a> Observer<'a> {
         {
             match answer {
                 Ok(replies) => drop(answers.insert(*host, replies)),
-                Err(why) => drop(observed.silent.insert((*host).to_owned(), why)),
+                Err(why) => drop(observed.unreachable.insert((*host).to_owned(), why)),
             }
         }
         let replies = questions.iter().enumerate().map(|(number, question)| {
             let host = question.member.host.as_str();
             match answers.get_mut(host) {
                 Some(replies) => replies.take(&number.to_string()),
-                None => Reply::Unknown(observed.silent[host].clone()),
+                None => Reply::Unknown(observed.unreachable[host].clone()),
             }
         });
         let replies = replies.collect();
@@ -266,32 +266,32 @@ impl<'a> Observer<'a> {
         replies
     }
 
-    fn line(&self, question: &Question<'_>) -> Option<String> {
+    fn line(&self, question: &Query<'_>) -> Option<String> {
         self.on
             .target()
-            .asks(self.plan, question.member, &question.words)
+            .query_command(self.plan, question.member, &question.args)
     }
 
     /// Without ssh, a call for each question costs nothing more.
-    fn ask_member(&self, question: &Question<'_>) -> Reply {
+    fn query_member(&self, question: &Query<'_>) -> Reply {
         let Some(line) = self.line(question) else {
             return Reply::Unknown("it cannot be asked".to_owned());
         };
         let line = match question.name.as_str() {
-            ROLE => Answer::line(&line),
+            ROLE => Answer::probe_line(&line),
             ALERTS => quoted(&["query", &line]),
             _ => line,
         };
         (self.run)(&line).map_or_else(Reply::Unknown, Reply::Output)
     }
 
-    fn record(&self, observed: &mut Observed, questions: &[Question<'_>], replies: Vec<Reply>) {
+    fn record(&self, observed: &mut Observed, questions: &[Query<'_>], replies: Vec<Reply>) {
         let mut monitors = Vec::new();
         for (question, reply) in questions.iter().zip(replies) {
             let name = &question.member.name;
             match (question.name.as_str(), reply.result()) {
                 (ROLE, result) => {
-                    let answer = Answer::read(result);
+                    let answer = Answer::parse(result);
                     if let Answer::Unknown(why) = &answer {
                         warn(&format!("cannot tell whether {name} is the primary: {why}"));
                     }

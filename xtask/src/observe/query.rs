@@ -7,22 +7,22 @@ pub(super) const ALERTS: &str = "alerts";
 pub(super) const DRAINED: &str = "drained";
 
 #[derive(Clone)]
-pub(crate) struct Question<'m> {
+pub(crate) struct Query<'m> {
     /// The name under which the observation keeps the reply.
     pub(super) name: String,
     pub(crate) member: &'m Member,
-    pub(super) words: Vec<Text>,
+    pub(super) args: Vec<Text>,
     /// Its time limit on hosts.
     pub(super) seconds: u64,
     pub(super) is_repeated: bool,
 }
 
-impl<'m> Question<'m> {
-    pub(crate) fn new(name: &str, member: &'m Member, words: Vec<Text>) -> Self {
+impl<'m> Query<'m> {
+    pub(crate) fn new(name: &str, member: &'m Member, args: Vec<Text>) -> Self {
         Self {
             name: name.to_owned(),
             member,
-            words,
+            args,
             seconds: 30,
             is_repeated: false,
         }
@@ -51,8 +51,8 @@ impl<'m> Question<'m> {
     /// Which critical alerts fire.
     pub(crate) fn alerts(plan: &'m Plan, runs: impl Fn(&Member) -> bool) -> Vec<Self> {
         let members = plan.members().filter(|(_, one)| runs(one));
-        let questions =
-            members.filter_map(|(group, one)| Some(Self::new(ALERTS, one, group.alarms.clone()?)));
+        let questions = members
+            .filter_map(|(group, one)| Some(Self::new(ALERTS, one, group.alerts_command.clone()?)));
         questions.collect()
     }
 
@@ -70,6 +70,6 @@ impl<'m> Question<'m> {
     }
 }
 
-pub(super) fn literal(words: &[String]) -> Vec<Text> {
-    words.iter().map(|word| Text::literal(word)).collect()
+pub(super) fn literal(args: &[String]) -> Vec<Text> {
+    args.iter().map(|word| Text::literal(word)).collect()
 }

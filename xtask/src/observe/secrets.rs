@@ -80,7 +80,7 @@ impl HostSecrets {
     }
 
     /// Whether members of a host trust another CA than this machine has. Its certificates would cut them off from the others.
-    pub(crate) fn has_other_authority(&self, facts: &HostFacts) -> bool {
+    pub(crate) fn has_other_ca(&self, facts: &HostFacts) -> bool {
         let mut paths = facts.certificates.keys();
         paths.any(|path| {
             path.starts_with(Tls::FOLDER) && path.ends_with("/ca.crt") && self.renews(facts, path)

@@ -1,6 +1,6 @@
 //! Finds the member that a step of a procedure means by `primary:`, `past:` and the like.
 
-use lurus_spec::plan::automation::Pick;
+use lurus_spec::plan::automation::MemberSelector;
 use lurus_spec::plan::{Member, Plan, Text, Workload};
 use lurus_spec::targets::hosts::quoted;
 
@@ -9,7 +9,7 @@ use crate::backend::shell::Shell;
 use crate::system::remote::each;
 use crate::system::target::On;
 
-pub(crate) struct Picker<'a> {
+pub(crate) struct MemberResolver<'a> {
     pub(crate) plan: &'a Plan,
     pub(crate) on: On,
     pub(crate) shell: &'a Shell<'a>,
@@ -17,28 +17,28 @@ pub(crate) struct Picker<'a> {
     pub(crate) down: &'a [String],
 }
 
-impl Picker<'_> {
+impl MemberResolver<'_> {
     /// `None` if no member fits.
     pub(crate) fn find<'a>(
         &self,
-        pick: Pick,
+        pick: MemberSelector,
         group: &'a Workload,
         named: &'a Member,
     ) -> Result<Option<&'a Member>, String> {
         Ok(match pick {
-            Pick::Named => Some(named),
-            Pick::Primary => self.primary(group)?,
-            Pick::Past => self.for_past(group)?,
-            Pick::Any => match self.primary(group)? {
+            MemberSelector::Named => Some(named),
+            MemberSelector::Primary => self.primary(group)?,
+            MemberSelector::RecoveryServer => self.for_past(group)?,
+            MemberSelector::Any => match self.primary(group)? {
                 None => self.first_with(&group.members, &[Text::literal("true")])?,
                 primary => primary,
             },
-            Pick::Running if self.on != On::K3s => self.runs(named)?.then_some(named),
-            Pick::Stopped => {
+            MemberSelector::Running if self.on != On::K3s => self.runs(named)?.then_some(named),
+            MemberSelector::Stopped => {
                 let exists = self.on != On::K3s && self.docker("port", named)?;
                 (exists && !self.runs(named)?).then_some(named)
             }
-            Pick::At | Pick::Running => {
+            MemberSelector::At | MemberSelector::Running => {
                 self.first_with(std::slice::from_ref(named), &[Text::literal("true")])?
             }
         })
@@ -64,7 +64,7 @@ impl Picker<'_> {
             ""
         };
         let container = format!("{}-{}-1", self.plan.identity().project(), member.name);
-        match Answer::to(self.shell, &quoted(&["docker_on", host, verb, &container])) {
+        match Answer::from_probe(self.shell, &quoted(&["docker_on", host, verb, &container])) {
             Answer::Unknown(why) => Err(format!("cannot tell whether {} runs: {why}", member.name)),
             answer @ (Answer::Yes | Answer::No) => Ok(answer == Answer::Yes),
         }
@@ -80,8 +80,11 @@ impl Picker<'_> {
     /// A member that does not answer may have the recovered server, but is no place for a new one.
     fn for_past<'a>(&self, group: &'a Workload) -> Result<Option<&'a Member>, String> {
         if let Some(past) = group.internal.past_server.as_ref() {
-            let holder = self.first_with(&group.members, &past.is_here)?;
-            let fitting = || self.first_with(&group.members, &past.fits_here).ok()?;
+            let holder = self.first_with(&group.members, &past.presence_check)?;
+            let fitting = || {
+                self.first_with(&group.members, &past.placement_check)
+                    .ok()?
+            };
             if let Some(member) = holder.or_else(fitting) {
                 return Ok(Some(member));
             }
@@ -96,9 +99,9 @@ impl Picker<'_> {
         test: &[Text],
     ) -> Result<Option<&'a Member>, String> {
         let answers = each(members, |member| {
-            let line = self.on.target().asks(self.plan, member, test);
+            let line = self.on.target().query_command(self.plan, member, test);
             line.filter(|_| !self.is_down(member))
-                .map_or(Answer::No, |line| Answer::to(self.shell, &line))
+                .map_or(Answer::No, |line| Answer::from_probe(self.shell, &line))
         });
         let mut found = Ok(None);
         for (member, answer) in members.iter().zip(answers) {
@@ -121,6 +124,6 @@ pub(crate) fn primary_test(group: &Workload) -> Option<&[Text]> {
     let writable = group
         .console
         .as_ref()
-        .and_then(|own| own.writable.as_deref());
+        .and_then(|console| console.writable.as_deref());
     writable.or(group.leads.as_deref())
 }

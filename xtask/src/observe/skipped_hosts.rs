@@ -25,7 +25,7 @@ pub(crate) fn path(plan: &Plan, host: &str) -> String {
 }
 
 /// The advice for a command that has failed because of these hosts.
-pub(crate) fn way_around(hosts: &[&str]) -> String {
+pub(crate) fn workaround(hosts: &[&str]) -> String {
     format!(
         "if {} is down or empty, add `--without {}` to go on with the other hosts; a later rollout catches up",
         hosts.join(" or "),
@@ -34,7 +34,7 @@ pub(crate) fn way_around(hosts: &[&str]) -> String {
 }
 
 /// Refuses names for `--without` that are no hosts.
-pub(crate) fn must_be_hosts(plan: &Plan, on: On, without: &[String]) -> Result<(), Failure> {
+pub(crate) fn ensure_hosts(plan: &Plan, on: On, without: &[String]) -> Result<(), Failure> {
     let hosts = BTreeSet::from_iter(plan.members().map(|(_, member)| member.host.as_str()));
     let why = match without.iter().find(|host| !hosts.contains(host.as_str())) {
         _ if without.is_empty() => return Ok(()),
@@ -70,7 +70,8 @@ pub(crate) fn can_be_checked(plan: &Plan, without: &[String], component: &Name) 
     };
     let is_complete = |workload: &Workload| missing(workload, without) == 0;
     let has_data = own().any(|workload| !workload.volumes.is_empty());
-    let mut turns = plan.order.iter();
-    let watches = turns.any(|turn| &turn.component == component && turn.watches);
+    let mut start_steps = plan.order.iter();
+    let watches =
+        start_steps.any(|start_step| &start_step.component == component && start_step.watches);
     without.is_empty() || (has_data && !watches && own().all(is_complete))
 }

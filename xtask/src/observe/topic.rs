@@ -5,7 +5,7 @@ use lurus_spec::plan::Plan;
 use lurus_spec::targets::encryption;
 use lurus_spec::targets::hosts::drift::NEEDS_REBOOT;
 use lurus_spec::targets::hosts::holds::Hold;
-use lurus_spec::targets::hosts::queries::Questions;
+use lurus_spec::targets::hosts::queries::Queries;
 use lurus_spec::targets::hosts::{Hosts, quoted};
 
 use super::history::History;
@@ -67,31 +67,31 @@ const DEPLOYMENT: &[(&str, &str)] = &[
     ("served", "served"),
 ];
 
-pub(super) fn questions<'p>(
+pub(super) fn queries<'p>(
     plan: &'p Plan,
     on: On,
     host: &'p str,
     topics: &[Topic<'_>],
-) -> Questions<'p> {
-    let mut questions = Questions::to(plan, host);
+) -> Queries<'p> {
+    let mut questions = Queries::to(plan, host);
     questions.define(&format!("notes={}\n", Hosts::rollout_folder(plan)));
     questions.define(FUNCTIONS);
     questions.define(&marks());
     for topic in topics {
         let mut ask_all = |table: &[(&str, &str)]| {
             for (name, command) in table {
-                questions.ask(name, command);
+                questions.add_query(name, command);
             }
         };
         match topic {
             Topic::System => ask_all(SYSTEM),
             Topic::Digests => questions.digests(),
             Topic::Reboot => {
-                questions.ask("needs-reboot", "needs_reboot");
+                questions.add_query("needs-reboot", "needs_reboot");
                 questions.define(NEEDS_REBOOT);
-                questions.ask("boot", &quoted(&["cat", BOOT_ID]));
+                questions.add_query("boot", &quoted(&["cat", BOOT_ID]));
                 if on == On::Hosts {
-                    questions.ask("neighbours", "neighbours");
+                    questions.add_query("neighbours", "neighbours");
                 }
             }
             // Kubernetes knows these, and its nodes do not.
@@ -104,7 +104,7 @@ pub(super) fn questions<'p>(
             Topic::Readiness => questions.readiness(),
             Topic::Drift(tree) => {
                 questions.if_replaced("applied");
-                questions.ask("contents", &contents(plan, host));
+                questions.add_query("contents", &contents(plan, host));
                 let files = system_files(plan, tree, host);
                 questions.drift(&Vec::from_iter(files.iter().map(|(path, _)| *path)));
                 if let Some((_, rules)) = files.iter().find(|(path, _)| *path == FIREWALL) {
@@ -116,24 +116,27 @@ pub(super) fn questions<'p>(
             Topic::Deployment => {
                 ask_all(DEPLOYMENT);
                 questions.if_replaced("applied");
-                questions.ask("encryption", &encryption::of_containers(plan.identity()));
+                questions.add_query("encryption", &encryption::of_containers(plan.identity()));
             }
         }
     }
-    questions.ask("folder", r#"printf %s "$folder""#);
-    questions.ask("marks", "marks $state");
-    questions.ask("history", &History::query(plan, 1));
+    questions.add_query("folder", r#"printf %s "$folder""#);
+    questions.add_query("marks", "marks $state");
+    questions.add_query("history", &History::query(plan, 1));
     questions
 }
 
 /// The command that identifies the images of a host's members.
 fn contents(plan: &Plan, host: &str) -> String {
-    let built = plan.workloads.iter().filter(|own| own.to_build().is_some());
-    let members = built.flat_map(|own| &own.members);
+    let built = plan
+        .workloads
+        .iter()
+        .filter(|workload| workload.to_build().is_some());
+    let members = built.flat_map(|workload| &workload.members);
     let members = members.filter(|member| member.host.as_str() == host);
-    let mut words = vec!["contents"];
-    words.extend(members.map(|member| member.name.as_str()));
-    quoted(&words)
+    let mut args = vec!["contents"];
+    args.extend(members.map(|member| member.name.as_str()));
+    quoted(&args)
 }
 
 /// The generated system files of a host, each with its path there.

@@ -11,7 +11,7 @@ use lurus_spec::targets::hosts::quoted;
 
 use crate::backend::shell::Shell;
 use crate::observe::reply::Reply;
-use crate::observe::{Observer, Question, Topic};
+use crate::observe::{Observer, Query, Topic};
 use crate::planner::in_place::InPlace;
 use crate::repo::description::{self, Warnings};
 use crate::repo::workspace::Workspace;
@@ -25,7 +25,7 @@ use crate::system::terminal::eprint;
 
 /// A cluster on a target.
 #[derive(Args)]
-pub(crate) struct Where {
+pub(crate) struct ClusterTarget {
     /// The cluster's name
     pub(crate) cluster: String,
     /// The target
@@ -34,7 +34,7 @@ pub(crate) struct Where {
 }
 
 /// A cluster that is expected to run.
-pub(crate) struct Running {
+pub(crate) struct RunningCluster {
     pub(crate) plan: Plan,
     pub(crate) on: On,
     /// The folder with `generated`.
@@ -43,9 +43,9 @@ pub(crate) struct Running {
     prelude: String,
 }
 
-impl Running {
+impl RunningCluster {
     /// The generated files may be stale: whoever edits the description still needs the logs.
-    pub(crate) fn open(workspace: &Workspace, place: &Where) -> Result<Self, Failure> {
+    pub(crate) fn open(workspace: &Workspace, place: &ClusterTarget) -> Result<Self, Failure> {
         let (name, on) = (place.cluster.as_str(), place.on);
         let description = description::compiled(workspace, Some(name), Warnings::Hidden)?;
         let plans = &description.compiled[0].plans;
@@ -94,10 +94,10 @@ impl Running {
         let mut observed = observer.observe(&topics);
         let states = observed.states(plan);
         let is_known = |one: &Member| states.contains_key(one.name.as_str());
-        let mut questions = Question::roles(meant.iter().copied().filter(|(_, one)| is_known(one)));
+        let mut questions = Query::roles(meant.iter().copied().filter(|(_, one)| is_known(one)));
         // While a host is down, its alerts begin to fire one by one.
         if !meant.is_empty() && (on != On::Hosts || observed.unknown_hosts().is_empty()) {
-            questions.extend(Question::alerts(plan, is_known));
+            questions.extend(Query::alerts(plan, is_known));
         }
         observer.ask(&mut observed, &questions);
         InPlace::of(plan, on, &observed, waivers)
@@ -119,7 +119,7 @@ impl Running {
             lock = lock.planned_now(None)?;
         }
         let runner = Runner {
-            question: Some(format!("begin the {command}?")),
+            prompt: Some(format!("begin the {command}?")),
             done: Some(done),
             ..Runner::new(lock, consent)
         };
@@ -164,7 +164,7 @@ pub(crate) fn named<'p>(
 
 /// The member with this name; of a component, the primary, or else the first one that runs.
 pub(crate) fn choose<'c>(
-    cluster: &'c Running,
+    cluster: &'c RunningCluster,
     name: &str,
 ) -> Result<(&'c Workload, &'c Member), Failure> {
     let (plan, target) = (&cluster.plan, cluster.on.target());
@@ -179,17 +179,20 @@ pub(crate) fn choose<'c>(
     if first.name.as_str() == name {
         return Ok((group, first));
     }
-    members.retain(|(own, _)| own.name == group.name);
-    let writable = group.console.as_ref().and_then(|own| own.writable.as_ref());
+    members.retain(|(console, _)| console.name == group.name);
+    let writable = group
+        .console
+        .as_ref()
+        .and_then(|console| console.writable.as_ref());
     let answers = each(&members, |(_, member)| {
         let line = match writable {
-            Some(words) => target.asks(plan, member, words),
+            Some(args) => target.query_command(plan, member, args),
             None => target.access(plan, member, Access::Probe),
         };
         let Some(line) = line else {
             return Reply::Unknown("it cannot be asked".to_owned());
         };
-        let (code, printed) = remote::ask_with_code(&format!("{}{line}", cluster.prelude));
+        let (code, printed) = remote::query_with_code(&format!("{}{line}", cluster.prelude));
         Reply::new(code, printed)
     });
     if let Some(at) = answers.iter().position(|reply| reply.result().is_ok()) {

@@ -21,20 +21,20 @@ use crate::backend::procedure::FUNCTIONS;
 use crate::backend::shell::Shell;
 use crate::observe::history::Deployment;
 use crate::observe::journal::{Attempt, Journal, Journals};
-use crate::operations::members::Running;
-use crate::planner::procedure::{Outline, Procedure, STOPPED_BEFORE, Start, fitted};
+use crate::operations::members::RunningCluster;
+use crate::planner::procedure::{Outline, Procedure, STOPPED_BEFORE, Start, match_journal};
 use crate::repo::workspace::Workspace;
 use crate::run::journal::{JournalFiles, RESUMES, Recorder};
 use crate::run::lock::HostLock;
 use crate::run::{Consent, Phase, Runner};
 use crate::safety::CheckedPlan;
 use crate::system::outcome::{Failure, Verdict};
-use crate::system::terminal::{GOOD, HEADING, WARNING, count, print};
+use crate::system::terminal::{HEADING, SUCCESS, WARNING, count, print};
 
 /// One procedure on one cluster.
 pub(crate) struct Run<'a> {
     workspace: &'a Workspace,
-    cluster: &'a Running,
+    cluster: &'a RunningCluster,
     automation: &'a Automation,
     request: &'a Request,
     shell: Shell<'a>,
@@ -53,7 +53,7 @@ pub(crate) struct Run<'a> {
 impl<'a> Run<'a> {
     pub(crate) fn new(
         workspace: &'a Workspace,
-        cluster: &'a Running,
+        cluster: &'a RunningCluster,
         request: &'a Request,
     ) -> Result<Self, Failure> {
         let mut shell = cluster.deploy_shell();
@@ -73,23 +73,24 @@ impl<'a> Run<'a> {
     }
 
     pub(crate) fn carry_out(&self, approval: &Approval) -> Result<Verdict, Failure> {
-        approval.must_name(self.name)?;
+        approval.confirm_name(self.name)?;
         if self.procedure(&Journals::default()).steps().is_empty() {
             return self.only_checks().map(|_| Verdict::Fine);
         }
         // Bad input is refused without a connection.
         let (mut values, mut echo) = self.request.values(&self.cluster.plan, self.automation)?;
         let files = JournalFiles::open(&self.cluster.plan, self.cluster.on, &self.shell)?;
-        let unfinished = files.seen.unfinished.as_ref();
-        let fitted = unfinished.and_then(|journal| fitted(self.automation, journal));
+        let unfinished = files.observed.unfinished.as_ref();
+        let fitted = unfinished.and_then(|journal| match_journal(self.automation, journal));
         let procedure = Procedure {
             automation: fitted.as_ref().unwrap_or(self.automation),
-            ..self.procedure(&files.seen)
+            ..self.procedure(&files.observed)
         };
         if approval.abandon {
             let abandonment = procedure.abandon(approval.anyway)?;
-            Runner::new(self.lock(&files.seen), &Consent::GIVEN).abandon(&files, &abandonment)?;
-            if files.seen.attempt.is_some() {
+            Runner::new(self.lock(&files.observed), &Consent::GIVEN)
+                .abandon(&files, &abandonment)?;
+            if files.observed.attempt.is_some() {
                 files.end_attempt()?;
             }
             let message = abandonment.message;
@@ -97,7 +98,7 @@ impl<'a> Run<'a> {
             return Ok(Verdict::Fine);
         }
         let now = jiff::Timestamp::now();
-        let attempt = files.seen.attempt.as_ref();
+        let attempt = files.observed.attempt.as_ref();
         if let Some(attempt) =
             attempt.filter(|one| one.is_resumed_by(&self.request.typed, now.as_second()))
         {
@@ -108,7 +109,7 @@ impl<'a> Run<'a> {
             );
         }
         let mut start = procedure.start(values, now.to_string())?;
-        let lock = self.lock(&files.seen).planned_now(None)?;
+        let lock = self.lock(&files.observed).planned_now(None)?;
         match unfinished {
             Some(_) => self.announce_resumption(&procedure, &start)?,
             None => self.prepare(&procedure, &mut start.journal.values, &echo, approval)?,
@@ -149,8 +150,8 @@ impl<'a> Run<'a> {
         approval: &Approval,
     ) -> Result<(), Failure> {
         if procedure.sets_up_hosts() {
-            site::must_be_empty(self, procedure.journals)?;
-            let secrets = site::must_have_secrets(self)?;
+            site::ensure_empty(self, procedure.journals)?;
+            let secrets = site::ensure_secrets(self)?;
             if let Some(check) = self
                 .automation
                 .preflight
@@ -159,7 +160,7 @@ impl<'a> Run<'a> {
             {
                 site::preflight(check, values, &secrets)?;
             }
-            site::must_be_deployable(self)?;
+            site::ensure_deployable(self)?;
         }
         if let Some(source) = self.source {
             values.extend(source.only_checks()?);
@@ -180,7 +181,7 @@ impl<'a> Run<'a> {
             let advice = format!(
                 "if the hosts are set up, `cargo xtask secrets fetch {cluster}` copies their secrets"
             );
-            site::must_have_secrets(self).map_err(|failure| failure.then(&advice))?;
+            site::ensure_secrets(self).map_err(|failure| failure.then(&advice))?;
         }
         let journal = &start.journal;
         let times = request::echo(self.automation, &journal.values);
@@ -228,11 +229,11 @@ impl<'a> Run<'a> {
         approval: &Approval,
     ) -> Result<(), Failure> {
         let (mut journal, title, on) = (start.journal, &procedure.title, procedure.on);
-        let mut guards = files.seen.abandoned.iter();
+        let mut guards = files.observed.abandoned.iter();
         let waiting = Vec::from_iter(guards.clone().flat_map(Journal::clients));
         // After an unfinished or abandoned restore, the services may be stopped because of that one.
         if procedure.stops_clients()
-            && files.seen.unfinished.is_none()
+            && files.observed.unfinished.is_none()
             && guards.all(|guard| guard.empty_store().is_some())
         {
             let mut stopped = step::stopped(procedure, &self.shell);
@@ -256,8 +257,9 @@ impl<'a> Run<'a> {
             times: self.request.relative_times(&journal.values),
         };
         // No journal keeps the meaning of a relative time during the scratch work.
-        let has_attempt =
-            !attempt.times.is_empty() && !outline[0].needs_lock && files.seen.unfinished.is_none();
+        let has_attempt = !attempt.times.is_empty()
+            && !outline[0].needs_lock
+            && files.observed.unfinished.is_none();
         let mut steps = Steps {
             run: self,
             procedure,
@@ -275,13 +277,13 @@ impl<'a> Run<'a> {
         let overwrites = procedure.overwrites(journal.done);
         let consent = approval.consent(overwrites, on);
         let recorder = Recorder::new(files, journal.clone(), procedure.supersedes(&journal));
-        let lock = lock.with_way_around(procedure.has_way_around());
+        let lock = lock.with_workaround(procedure.has_workaround());
         let deployment = Deployment {
             commit: None,
             changes: vec![title.clone()],
         };
         let runner = Runner {
-            question: Some(format!("begin {title}?")),
+            prompt: Some(format!("begin {title}?")),
             overwrites: overwrites.then_some((self.name, on)),
             recorder: Some(&recorder),
             ..Runner::new(lock.deploying(deployment), &consent)
@@ -293,7 +295,7 @@ impl<'a> Run<'a> {
         match (result, recorder.advice()) {
             (Ok(_), _) => {
                 // A backup in between does not end it.
-                let mut earlier = files.seen.attempt.iter();
+                let mut earlier = files.observed.attempt.iter();
                 if has_attempt
                     || earlier
                         .any(|one| one.command.split(' ').nth(2) == Some(self.request.command))
@@ -311,7 +313,7 @@ impl<'a> Run<'a> {
                     );
                 }
                 print(&format!(
-                    "{GOOD}done:{GOOD:#} {title} after {seconds} s\n{times}"
+                    "{SUCCESS}done:{SUCCESS:#} {title} after {seconds} s\n{times}"
                 ))
             }
             (Err(failure), Some(advice)) => Err(failure.then(&advice)),

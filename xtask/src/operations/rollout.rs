@@ -47,7 +47,7 @@ use crate::secrets::guard::is_ci;
 use crate::system::images::SavedImages;
 use crate::system::outcome::Failure;
 use crate::system::target::On;
-use crate::system::terminal::{GOOD, HEADING, WARNING, count, print};
+use crate::system::terminal::{HEADING, SUCCESS, WARNING, count, print};
 
 /// What the operator has asked for.
 #[derive(Clone)]
@@ -79,7 +79,7 @@ pub(crate) struct Rollout<'a> {
     /// The hosts that are left out because they are down.
     pub(crate) without: &'a [String],
     /// How many seconds an instance may take to pass its readiness check.
-    pub(crate) patience: Option<u64>,
+    pub(crate) timeout: Option<u64>,
     /// Whether the operator leaves the migrations out.
     pub(crate) skips_migrations: bool,
     /// The step of encryption that it takes.
@@ -114,7 +114,7 @@ impl Rollout<'_> {
             self.description,
             passes,
         )?;
-        let shell = &self.shell_with(&observed.former);
+        let shell = &self.shell_with(&observed.former_hosts);
         Rollout { shell, ..*self }.execute(options, hosts, passes)
     }
 
@@ -122,7 +122,7 @@ impl Rollout<'_> {
     fn plan_pass(&self, options: &Options, observed: &Observed) -> Result<CheckedPlan, Failure> {
         let hosts = &observed.hosts;
         let plan = &self.order_components(options, hosts)?;
-        let shell = &self.shell_with(&observed.former);
+        let shell = &self.shell_with(&observed.former_hosts);
         let without = &self.missing_hosts();
         let rollout = Rollout {
             plan,
@@ -156,7 +156,7 @@ impl Rollout<'_> {
         let cluster = self.compiled.name.as_str();
         let lock = self
             .lock(hosts)
-            .with_way_around(options.on == On::Hosts)
+            .with_workaround(options.on == On::Hosts)
             .deploying(Deployment {
                 commit: options.checkout.head.clone(),
                 changes: self.summary(options, hosts, &passes.passes)?,
@@ -170,7 +170,7 @@ impl Rollout<'_> {
             let run = if hosts.len() == 1 { "runs" } else { "run" };
             let hosts = count(hosts.len(), "host");
             return print(&format!(
-                "{GOOD}nothing to do:{GOOD:#} {hosts} of {cluster} {run} as described\n"
+                "{SUCCESS}nothing to do:{SUCCESS:#} {hosts} of {cluster} {run} as described\n"
             ));
         }
         let missing = self.missing_hosts();
@@ -190,10 +190,10 @@ impl Rollout<'_> {
         let done = match options.extent {
             _ if awaits_restore => "started empty",
             Extent::SetUp => "set up",
-            Extent::Whole | Extent::Rest => "rolled out",
+            Extent::Full | Extent::Rest => "rolled out",
         };
         let runner = Runner {
-            question: Some(format!("deploy {cluster}?")),
+            prompt: Some(format!("deploy {cluster}?")),
             done: Some(done),
             ..Runner::new(lock, &options.consent)
         };
@@ -215,7 +215,7 @@ impl Rollout<'_> {
         let holders = hosts.values().map(|facts| facts.lock.as_str());
         let holders: BTreeSet<&str> = holders.filter(|by| !by.is_empty()).collect();
         print(&match holders.first() {
-            Some(by) => format!("{GOOD}unlocked:{GOOD:#} it was locked by {by}\n"),
+            Some(by) => format!("{SUCCESS}unlocked:{SUCCESS:#} it was locked by {by}\n"),
             None => "nobody had locked it\n".to_owned(),
         })
     }
@@ -250,7 +250,7 @@ impl Deploy for Remote<'_> {
         let compiled = &goal.description.compiled[0];
         let plan = &(self.plan_of)(compiled);
         // A pass may still have hosts that the description has dropped.
-        let shell = self.rollout.shell_with(&self.observed.former);
+        let shell = self.rollout.shell_with(&self.observed.former_hosts);
         // The first pass forgets those that are dead.
         let mut without = self.rollout.without.to_vec();
         without.retain(|host| !has_begun || plan.inventory.find_host(host).is_some());

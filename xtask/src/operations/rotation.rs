@@ -13,10 +13,10 @@ use std::collections::BTreeSet;
 
 use lurus_spec::plan::{Member, Plan};
 
-use crate::backend::docker::must_answer;
-use crate::backend::runtime::Ask;
+use crate::backend::docker::ensure_available;
+use crate::backend::runtime::RunQuery;
 use crate::backend::shell::Shell;
-use crate::observe::skipped_hosts::must_be_hosts;
+use crate::observe::skipped_hosts::ensure_hosts;
 use crate::planner::rotation::certificates::Phase;
 use crate::repo::commit::Checkout;
 use crate::repo::workspace::Workspace;
@@ -51,16 +51,16 @@ pub(crate) fn rotate(
 ) -> Result<Verdict, Failure> {
     let description = secrets::compiled(workspace, name)?;
     on.announce(name);
-    description.must_be_fresh(workspace)?;
+    description.ensure_fresh(workspace)?;
     workspace.runbook_root("rotate")?;
     let compiled = &description.compiled[0];
     let Some(plan) = compiled.plans.get(on.name()) else {
         let why = format!("{name} is not described for {}", on.name());
         return Err(Failure::Usage(why));
     };
-    must_be_hosts(plan, on, outage.without)?;
+    ensure_hosts(plan, on, outage.without)?;
     if on == On::Local {
-        must_answer()?;
+        ensure_available()?;
     }
     let scope = Scope::of(on.name());
     let scratch = match consent.plan {
@@ -112,7 +112,7 @@ struct Rotation<'a> {
     on: On,
     outage: Outage<'a>,
     shell: &'a Shell<'a>,
-    ask: &'a Ask<'a>,
+    ask: &'a RunQuery<'a>,
     simulator: Option<&'a Simulator<'a>>,
 }
 
@@ -141,10 +141,10 @@ impl<'a> Rotation<'a> {
         }
         let checkout = Checkout::of(self.store.workspace, self.plan.folder.as_str());
         let lock = HostLock::new(self.plan, self.shell, locked, "secrets rotate")
-            .with_way_around(self.on == On::Hosts)
+            .with_workaround(self.on == On::Hosts)
             .planned_now(Some(&checkout))?;
         Ok(Runner {
-            question: Some(question),
+            prompt: Some(question),
             simulator: self.simulator,
             ..Runner::new(lock, consent)
         })

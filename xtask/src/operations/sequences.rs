@@ -22,16 +22,20 @@ use lurus_spec::model::Encryption;
 
 use self::commit::{LIGHT, Settings, TEMPLATE};
 use self::explore::{ROLLOUT, explore};
-use self::simulated_cluster::World;
+use self::simulated_cluster::SimulatedCluster;
 use crate::planner::rotation::certificates::Phase;
 
 fn edit(from: Settings, to: Settings) {
-    explore(&World::deployed(from.commit()), to.commit(), ROLLOUT);
+    explore(
+        &SimulatedCluster::deployed(from.commit()),
+        to.commit(),
+        ROLLOUT,
+    );
 }
 
 fn commands(settings: Settings, lines: &[&str]) {
     let commit = settings.commit();
-    let mut world = World::deployed(commit);
+    let mut world = SimulatedCluster::deployed(commit);
     for line in lines {
         world = explore(&world, commit, line);
     }
@@ -59,7 +63,7 @@ macro_rules! on_both {
 }
 
 on_both!(first_start, |cluster| {
-    explore(&World::default(), cluster.commit(), ROLLOUT);
+    explore(&SimulatedCluster::default(), cluster.commit(), ROLLOUT);
 });
 
 on_both!(release, |cluster| edit(cluster, cluster.released()));
@@ -77,7 +81,7 @@ on_both!(shrinking, |cluster| edit(
 ));
 
 on_both!(replacement, |cluster| {
-    let mut world = World::deployed(cluster.commit());
+    let mut world = SimulatedCluster::deployed(cluster.commit());
     world.replace("node-1");
     explore(&world, cluster.commit(), ROLLOUT);
 });

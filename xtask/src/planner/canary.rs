@@ -4,22 +4,22 @@
 
 use std::cmp::Reverse;
 
-use lurus_spec::plan::{Act, Cost, Kind, Member, Plan, Tls};
-use lurus_spec::targets::Holder;
+use lurus_spec::plan::{Cost, Kind, Member, MemberAction, Plan, Tls};
+use lurus_spec::targets::CertificateHolder;
 use lurus_spec::targets::hosts::{Hosts, quoted};
 
-use crate::backend::checks::{When, health_check};
+use crate::backend::checks::{CheckTiming, health_check};
 use crate::backend::served_certificates;
 use crate::step::{Action, Stage, Step, Subject};
 use crate::system::target::On;
 
 /// How many seconds each check may take. No data has to be copied, so a component's own limit would only prolong a failure.
-const PATIENCE: u64 = 90;
+const TIMEOUT: u64 = 90;
 
 pub(crate) struct Canary<'a> {
     on: On,
     plan: &'a Plan,
-    pub(crate) holder: &'a Holder<'a>,
+    pub(crate) holder: &'a CertificateHolder<'a>,
     pub(crate) member: &'a Member,
     renewal: &'a Cost,
 }
@@ -27,7 +27,11 @@ pub(crate) struct Canary<'a> {
 impl<'a> Canary<'a> {
     /// The members that can go first, beginning with the one that clients would miss least. K3S has none, because the pods of a group
     /// share their files.
-    pub(crate) fn candidates(on: On, plan: &'a Plan, holders: &'a [Holder<'a>]) -> Vec<Self> {
+    pub(crate) fn candidates(
+        on: On,
+        plan: &'a Plan,
+        holders: &'a [CertificateHolder<'a>],
+    ) -> Vec<Self> {
         let servers = holders
             .iter()
             .filter(|holder| on != On::K3s && holder.workload.kind == Kind::Service);
@@ -48,7 +52,7 @@ impl<'a> Canary<'a> {
                 served_certificates::lines(on, plan, canary.holder, canary.member).is_empty(),
                 canary.restarts(),
                 workload.members.len() == 1,
-                order.position(|turn| turn.component == workload.component),
+                order.position(|start_step| start_step.component == workload.component),
                 // The first member is the likeliest primary, and checks run in it.
                 Reverse(canary.member.index),
             )
@@ -67,12 +71,13 @@ impl<'a> Canary<'a> {
             let folder = format!("{}/{path}", Hosts::folder(plan));
             let backup = backup_folder(plan, member);
             trial.push(quoted(&["back_up_certificate", host, &folder, &backup]));
-            trial.push(Hosts::put(plan, host, &path));
+            trial.push(Hosts::upload(plan, host, &path));
             undo.push(quoted(&["restore_certificate", host, &folder, &backup]));
         }
         let command = |act| self.on.target().command(plan, member, &act);
-        let reload = Holder::reload(self.renewal).and_then(|words| command(Act::Run(words)));
-        match (reload, command(Act::Restart)) {
+        let reload = CertificateHolder::reload(self.renewal)
+            .and_then(|args| command(MemberAction::Run(args)));
+        match (reload, command(MemberAction::Restart)) {
             (Some(reload), Some(restart)) => {
                 // A reload may need a connection, which the bad certificate prevents.
                 undo.push(format!("{reload} || {restart}"));
@@ -86,24 +91,24 @@ impl<'a> Canary<'a> {
         }
         trial.extend(loaded);
         let clean_up = (self.on == On::Hosts).then(|| remove_backup(plan, member));
-        trial.extend(self.checks(PATIENCE).into_iter().chain(clean_up.clone()));
+        trial.extend(self.checks(TIMEOUT).into_iter().chain(clean_up.clone()));
         // A component that fails with the old files too must not hold up the next rollout, which may repair it.
-        undo.extend(clean_up.into_iter().chain(self.checks(PATIENCE)));
+        undo.extend(clean_up.into_iter().chain(self.checks(TIMEOUT)));
         let subject = Subject::of(self.holder.workload, member);
         Stage {
             undo: vec![Step::new(
                 Action::RestoreCertificate(subject.clone(), self.restarts()),
                 undo,
             )],
-            ..Stage::alone(Action::TryCertificate(subject, self.restarts()), trial)
+            ..Stage::single_step(Action::TryCertificate(subject, self.restarts()), trial)
         }
     }
 
     /// The lines that wait so long for its component to be healthy. They make new connections, which verify the certificate.
     pub(crate) fn checks(&self, seconds: u64) -> Vec<String> {
-        let when = When {
+        let when = CheckTiming {
             settings_pending: true,
-            ..When::SETTLED
+            ..CheckTiming::SETTLED
         };
         let component = &self.holder.workload.component;
         let lines = health_check(self.on.target(), self.plan, component, when).into_iter();

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use lurus_spec::literal::Name;
 use lurus_spec::model::{Encryption, Setting};
-use lurus_spec::plan::{Kind, Order, Plan, Workload};
+use lurus_spec::plan::{Kind, MemberCommand, Plan, Workload};
 use lurus_spec::prelude::Cluster;
 use lurus_spec::targets::Target;
 use lurus_spec::targets::encryption::{States, ordered};
@@ -89,7 +89,7 @@ impl Pass {
     }
 
     /// Whether clients change between plain and TLS.
-    pub(crate) fn turns_clients(&self) -> bool {
+    pub(crate) fn switches_clients(&self) -> bool {
         self.steps()
             .any(|(_, from, to)| from.is_used() != to.is_used())
     }
@@ -163,15 +163,15 @@ impl Pass {
     }
 
     /// The stage that fails if somebody still uses what this pass closes. It changes nothing.
-    pub(crate) fn questions(&self, target: &dyn Target, plan: &Plan) -> Stage {
+    pub(crate) fn precheck(&self, target: &dyn Target, plan: &Plan) -> Stage {
         let closing = self.steps().filter(|(_, _, to)| !to.allows_plain());
         let steps = closing.filter_map(|(store, ..)| {
-            let asked = plan.encrypted.get(store)?.plain_clients.iter();
+            let asked = plan.encrypted.get(store)?.plaintext_clients.iter();
             let asked: Vec<String> = asked.flat_map(|one| ordered(target, plan, one)).collect();
-            let words = ["encrypted", store.as_str()].into_iter();
-            let words: Vec<&str> = words.chain(asked.iter().map(String::as_str)).collect();
+            let args = ["encrypted", store.as_str()].into_iter();
+            let args: Vec<&str> = args.chain(asked.iter().map(String::as_str)).collect();
             (!asked.is_empty())
-                .then(|| Step::new(Action::NoPlaintext(store.to_string()), vec![quoted(&words)]))
+                .then(|| Step::new(Action::NoPlaintext(store.to_string()), vec![quoted(&args)]))
         });
         Stage::of(steps.collect())
     }
@@ -180,8 +180,12 @@ impl Pass {
     pub(crate) fn orders(&self, target: &dyn Target, plan: &Plan) -> Stage {
         let line = |order| ordered_line(target, plan, order);
         let steps = self.steps().filter_map(|(store, from, to)| {
-            let own = plan.encrypted.get(store)?;
-            let orders = if to > from { &own.rising } else { &own.falling };
+            let encryption = plan.encrypted.get(store)?;
+            let orders = if to > from {
+                &encryption.rising
+            } else {
+                &encryption.falling
+            };
             (!orders.is_empty()).then(|| {
                 Step::new(
                     Action::PrepareEncryption(store.to_string(), to.to_string()),
@@ -194,10 +198,10 @@ impl Pass {
 }
 
 /// The line that carries out an order.
-pub(crate) fn ordered_line(target: &dyn Target, plan: &Plan, order: &Order) -> String {
-    let words = ordered(target, plan, order);
-    let words = words.iter().map(String::as_str);
-    quoted(&["ordered"].into_iter().chain(words).collect::<Vec<_>>())
+pub(crate) fn ordered_line(target: &dyn Target, plan: &Plan, order: &MemberCommand) -> String {
+    let args = ordered(target, plan, order);
+    let args = args.iter().map(String::as_str);
+    quoted(&["ordered"].into_iter().chain(args).collect::<Vec<_>>())
 }
 
 #[cfg(test)]

@@ -11,9 +11,9 @@ pub(crate) fn fail_back(runtime: &dyn Runtime, members: &[(&Workload, &Member)])
     let (members, lines) = members
         .iter()
         .filter_map(|(group, one)| {
-            let line = target.asks(plan, one, group.membership.settle.get(&one.name)?)?;
+            let line = target.query_command(plan, one, group.membership.settle.get(&one.name)?)?;
             Some((Subject::of(group, one), line))
         })
         .unzip();
-    Stage::alone(Action::FailBack(members), lines)
+    Stage::single_step(Action::FailBack(members), lines)
 }

@@ -29,7 +29,7 @@ pub(crate) struct InPlace<'a> {
     pub(crate) runtime: Box<dyn Runtime + 'a>,
     pub(crate) hosts: Vec<HostState>,
     /// The other hosts, each with the reason.
-    pub(crate) silent: Vec<(String, String)>,
+    pub(crate) unreachable: Vec<(String, String)>,
     /// Or a sentence for each Docker or Kubernetes that does not answer.
     pub(crate) states: Result<States, Vec<String>>,
     pub(crate) leaders: BTreeSet<String>,
@@ -44,12 +44,12 @@ impl<'a> InPlace<'a> {
         observed: &Observed,
         waivers: Waivers,
     ) -> Result<Self, Failure> {
-        let mut silent = observed.unknown_hosts();
-        silent.remove(LOCAL);
+        let mut unreachable = observed.unknown_hosts();
+        unreachable.remove(LOCAL);
         let hosts = observed
             .hosts
             .iter()
-            .filter(|(name, _)| *name != LOCAL && !silent.contains_key(name.as_str()));
+            .filter(|(name, _)| *name != LOCAL && !unreachable.contains_key(name.as_str()));
         let hosts = Vec::from_iter(hosts.map(|(name, facts)| HostState::of(name, facts)));
         let states = match on {
             On::Hosts => Ok(observed.states(plan)),
@@ -62,8 +62,8 @@ impl<'a> InPlace<'a> {
                 .iter()
                 .flatten()
                 .any(|(name, state)| state.problem.is_some() && observed.roles.contains_key(name));
-        let down = Vec::from_iter(silent.keys().map(ToString::to_string));
-        let silent = silent
+        let down = Vec::from_iter(unreachable.keys().map(ToString::to_string));
+        let unreachable = unreachable
             .into_iter()
             .map(|(host, why)| (host.to_owned(), why.to_owned()));
         Ok(Self {
@@ -71,7 +71,7 @@ impl<'a> InPlace<'a> {
             on,
             runtime: runtime::with_unready(on, plan, &down, observed.unready()),
             hosts,
-            silent: silent.collect(),
+            unreachable: unreachable.collect(),
             states,
             leaders: primaries::among(observed, plan, on, is_tolerant, plan.members())
                 .map_err(primaries::name_waiver)?,
@@ -82,11 +82,11 @@ impl<'a> InPlace<'a> {
 
     pub(crate) fn restart(&self, names: &[&Name]) -> Result<CheckedPlan, Failure> {
         let (plan, runtime) = (self.plan, &*self.runtime);
-        let states = admission::must_know(&self.states)?;
+        let states = admission::ensure_known(&self.states)?;
         let mut stages = Vec::new();
-        for turn in &plan.order {
+        for start_step in &plan.order {
             let chosen = Vec::from_iter(plan.members().filter(|(group, one)| {
-                group.component == turn.component
+                group.component == start_step.component
                     && group.kind == Kind::Service
                     && names.contains(&&one.name)
             }));
@@ -106,12 +106,12 @@ impl<'a> InPlace<'a> {
                     && !self.leaders.contains(only.name.as_str()));
             let rolling = RollingRestart {
                 runtime,
-                component: &turn.component,
+                component: &start_step.component,
                 leaders: &self.leaders,
                 waivers: self.waivers.and(is_stuck.then_some(Exception::Repair)),
             };
             stages.extend(rolling.stages(&members.collect::<Vec<_>>()));
-            stages.push(healthy(&turn.component));
+            stages.push(healthy(&start_step.component));
             // It needs a healthy component.
             if !self.waivers.cover(Risk::SkippedCheck) {
                 stages.push(fail_back(runtime, &chosen));
@@ -135,7 +135,7 @@ impl<'a> InPlace<'a> {
                     "{name} is a task that has no schedule on {on}"
                 )));
             };
-            stages.push(step.alone());
+            stages.push(step.into_stage());
         }
         self.check(stages, &self.leaders, Exception::Stop.into())
     }
@@ -147,17 +147,19 @@ impl<'a> InPlace<'a> {
     ) -> Result<CheckedPlan, Failure> {
         let (plan, on) = (self.plan, self.on);
         let step = step_down(&*self.runtime, group, primary);
-        let mut stage = step.ok_or_else(|| no_switchover(&group.component))?.alone();
+        let mut stage = step
+            .ok_or_else(|| no_switchover(&group.component))?
+            .into_stage();
         stage.watch = Watch::of(on.target(), plan, &group.component, true);
         self.check(vec![stage], &self.leaders, Waivers::default())
     }
 
     /// The hosts with these names. Fails unless they answer, and at least one host does.
     pub(crate) fn named(&self, named: &[String]) -> Result<Vec<&HostState>, Failure> {
-        let (name, hosts, silent) = (&self.plan.folder, &self.hosts, &self.silent);
+        let (name, hosts, unreachable) = (&self.plan.folder, &self.hosts, &self.unreachable);
         let known = hosts.iter().map(|host| host.name.as_str());
         let known: Vec<&str> = known
-            .chain(silent.iter().map(|(host, _)| host.as_str()))
+            .chain(unreachable.iter().map(|(host, _)| host.as_str()))
             .collect();
         if let Some(unknown) = named.iter().find(|host| !known.contains(&host.as_str())) {
             return Err(Failure::Usage(format!(
@@ -165,10 +167,10 @@ impl<'a> InPlace<'a> {
                 known.join(", ")
             )));
         }
-        let lost = silent
+        let lost = unreachable
             .iter()
             .filter(|(host, _)| hosts.is_empty() || named.contains(host));
-        admission::must_reach(lost)?;
+        admission::ensure_reachable(lost)?;
         Ok(hosts
             .iter()
             .filter(|host| named.contains(&host.name))
@@ -196,8 +198,8 @@ impl<'a> InPlace<'a> {
                 && other.containers.is_empty()
                 && members.any(|(_, one)| one.host.as_str() == other.name)
         };
-        let is_last =
-            self.silent.is_empty() && others.all(|other| other.out.is_none() && !is_empty(other));
+        let is_last = self.unreachable.is_empty()
+            && others.all(|other| other.out.is_none() && !is_empty(other));
         self.check_hosts(self.maintenance(false).end(host, is_last))
     }
 

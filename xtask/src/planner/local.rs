@@ -14,9 +14,9 @@ use lurus_spec::targets::local::Local;
 
 use super::encryption::Pass;
 use super::restart::RollingRestart;
-use crate::backend::checks::When;
+use crate::backend::checks::CheckTiming;
 use crate::backend::image_check;
-use crate::backend::runtime::{OnLocal, Runtime as _, States};
+use crate::backend::runtime::{LocalRuntime, Runtime as _, States};
 use crate::observe::alerts::Alerts;
 use crate::observe::departures::is_served;
 use crate::safety::{CheckedPlan, Exception, State, Waivers, check};
@@ -28,13 +28,13 @@ use crate::system::target::On;
 pub(crate) const TIMEOUT: u64 = 180;
 
 /// `up` does not know what has changed, and leaves settings of a whole component to the runbook.
-pub(crate) const WHEN: When = When {
+pub(crate) const CHECK_TIMING: CheckTiming = CheckTiming {
     older_members: true,
     settings_pending: true,
 };
 
 pub(crate) struct Up<'a> {
-    pub(crate) runtime: &'a OnLocal<'a>,
+    pub(crate) runtime: &'a LocalRuntime<'a>,
     /// The compose file of the whole cluster.
     pub(crate) file: &'a Utf8Path,
     pub(crate) pass: &'a Pass,
@@ -63,14 +63,14 @@ impl<'a> Up<'a> {
     /// Whether the check of a component is about others, so that it passes only while nothing restarts.
     pub(crate) fn watches(&self, component: &Name) -> bool {
         let mut order = self.runtime.plan().order.iter();
-        order.any(|turn| &turn.component == component && turn.watches)
+        order.any(|start_step| &start_step.component == component && start_step.watches)
     }
 
     pub(crate) fn plan(&self) -> Result<CheckedPlan, Failure> {
         let (plan, states) = (self.runtime.plan(), &self.states);
         let mut stages = vec![
             image_check::on_local(plan, self.file),
-            self.pass.questions(&Local, plan),
+            self.pass.precheck(&Local, plan),
             self.pass.orders(&Local, plan),
         ];
         let mut due = migrations::due(plan, states, self.skips_migrations);
@@ -84,12 +84,19 @@ impl<'a> Up<'a> {
             stages.extend(self.rolling(&members));
         }
         // Those of services that Compose starts.
-        stages.extend(plan.order.iter().flat_map(|turn| migrate(&turn.component)));
+        stages.extend(
+            plan.order
+                .iter()
+                .flat_map(|start_step| migrate(&start_step.component)),
+        );
         stages.retain(|stage| !stage.is_empty());
         let mut state = State::new(plan, states, &[].into(), &self.leaders);
         state.alerts.clone_from(&self.alerts);
         state.failing = self.failing.iter().map(Name::to_string).collect();
-        let components = plan.order.iter().map(|turn| turn.component.to_string());
+        let components = plan
+            .order
+            .iter()
+            .map(|start_step| start_step.component.to_string());
         (state.older, state.leaves_settings) = (components.collect(), true);
         check(plan, On::Local, state, stages, Exception::Up.into())
     }
@@ -166,9 +173,9 @@ fn is_outdated(states: &States, member: &str) -> bool {
 
 /// The members that run with older files, group by group in the order of the plan.
 fn outdated<'p>(plan: &'p Plan, states: &States) -> Vec<Vec<Restart<'p>>> {
-    let groups = plan.order.iter().flat_map(|turn| {
-        let own = plan.workloads.iter();
-        own.filter(|workload| workload.component == turn.component)
+    let groups = plan.order.iter().flat_map(|start_step| {
+        let workloads = plan.workloads.iter();
+        workloads.filter(|workload| workload.component == start_step.component)
     });
     let can_spare_one = |workload: &&Workload| {
         let declared = plan.declared.get(&workload.name);
@@ -202,7 +209,7 @@ mod tests {
     #[test]
     fn with_a_failing_check_only_a_member_that_cannot_switch_over_restarts_without() {
         let plan = &crate::fixture::minimal().plans[Local.name()];
-        let (runtime, pass) = (OnLocal::new(plan), Pass::default());
+        let (runtime, pass) = (LocalRuntime::new(plan), Pass::default());
         for (health, forced, expected) in [
             (["healthy", "healthy", "healthy"], 0, "pg-2 pg-3 pg-1"),
             (["healthy", "healthy", "unhealthy"], 1, "pg-3! pg-2 pg-1"),
@@ -286,7 +293,7 @@ mod tests {
         );
         let files = std::sync::Arc::new(files);
         let outdated = |state: &str| {
-            let observer = Observer::through(plan, On::Local, |_| Ok(state.to_owned()));
+            let observer = Observer::with_runner(plan, On::Local, |_| Ok(state.to_owned()));
             let mut observed = observer.observe(&[Topic::Containers]);
             observed.hosts.get_mut("").unwrap().described = files.clone();
             outdated(plan, &observed.states(plan))
@@ -302,7 +309,7 @@ mod tests {
         );
         let leads = |group: usize| {
             let first = groups[group][0];
-            crate::step::leads(&Local, plan, first.workload, first.member)
+            crate::step::leader_check(&Local, plan, first.workload, first.member)
         };
         assert_eq!(leads(0), None);
         assert!(leads(1).unwrap().ends_with("http://pg-1:8008"));

@@ -37,7 +37,7 @@ impl Maintenance<'_> {
     pub(crate) fn reboots(&self, hosts: &[&HostState]) -> Vec<Stage> {
         let mut due = hosts.to_vec();
         due.retain(|host| host.out.is_some() || !host.has_rebooted());
-        due.sort_by_key(|host| (host.out.is_none(), self.led_by(host).len()));
+        due.sort_by_key(|host| (host.out.is_none(), self.primaries_on(host).len()));
         let remember = due.iter().filter(|host| !host.has_rebooted());
         let remember = remember.map(|host| self.backend(host).mark_for_reboot());
         // They come before any host is taken out, so that a broken package source costs no downtime.
@@ -56,10 +56,10 @@ impl Maintenance<'_> {
                 stages.push(self.settle());
             }
             if !host.has_rebooted() {
-                stages.extend(self.take_out(host, Purpose::Reboot));
+                stages.extend(self.drain(host, Purpose::Reboot));
                 stages.extend(self.reboot(host));
             }
-            stages.push(self.backend(host).put_back(Purpose::Reboot).alone());
+            stages.push(self.backend(host).undrain(Purpose::Reboot).into_stage());
             stages.push(all_healthy());
             stages.push(fail_back(self.runtime, &self.members(host)));
         }
@@ -71,14 +71,18 @@ impl Maintenance<'_> {
 
     /// Takes a host out until somebody ends its maintenance.
     pub(crate) fn begin(&self, host: &HostState) -> Vec<Stage> {
-        let mut stages = self.take_out(host, Purpose::Maintenance);
+        let mut stages = self.drain(host, Purpose::Maintenance);
         stages.retain(|stage| !stage.is_empty());
         stages
     }
 
     /// Puts a host back, and abandons its reboot. The checks can pass only if all other hosts are in service.
     pub(crate) fn end(&self, host: &HostState, is_last: bool) -> Vec<Stage> {
-        let mut stages = vec![self.backend(host).put_back(Purpose::Maintenance).alone()];
+        let mut stages = vec![
+            self.backend(host)
+                .undrain(Purpose::Maintenance)
+                .into_stage(),
+        ];
         if is_last {
             stages.extend([all_healthy(), fail_back(self.runtime, &self.members(host))]);
         }
@@ -95,13 +99,13 @@ impl Maintenance<'_> {
         }
     }
 
-    fn take_out(&self, host: &HostState, purpose: Purpose) -> Vec<Stage> {
+    fn drain(&self, host: &HostState, purpose: Purpose) -> Vec<Stage> {
         let backend = self.backend(host);
         let fact = format!("tasks that run on {} are cut off", host.name);
         let waiver = self.waivers.note(Risk::RunningTask, &fact);
-        let mut first = backend.take_out(purpose, waiver.is_none()).alone();
+        let mut first = backend.drain(purpose, waiver.is_none()).into_stage();
         first.notes = host.warnings.iter().cloned().chain(waiver).collect();
-        let mut last = backend.stop().alone();
+        let mut last = backend.stop().into_stage();
         last.notes = self.virtual_ip_notes(host);
         [vec![first], self.switchovers(host), vec![last]].concat()
     }
@@ -113,7 +117,7 @@ impl Maintenance<'_> {
             update
                 .into_iter()
                 .chain([backend.reboot()])
-                .map(Step::alone),
+                .map(Step::into_stage),
         )
     }
 
@@ -135,22 +139,25 @@ impl Maintenance<'_> {
     /// A stage for each component that may have a leader on this host. Leaders may have moved by then, so each member is asked again.
     fn switchovers(&self, host: &HostState) -> Vec<Stage> {
         let (target, plan) = (self.runtime.target(), self.plan());
-        let (members, led) = (self.members(host), self.led_by(host));
-        let stages = plan.order.iter().map(|turn| {
-            let component = &turn.component;
-            let own = members
+        let (members, led) = (self.members(host), self.primaries_on(host));
+        let stages = plan.order.iter().map(|start_step| {
+            let component = &start_step.component;
+            let component_members = members
                 .iter()
                 .filter(|(group, _)| &group.component == component);
             // On a host that is out already, the others may not run.
-            let own = own
+            let component_members = component_members
                 .filter(|(_, one)| host.out.is_none() || self.leaders.contains(one.name.as_str()));
-            let members = own.clone().filter(|(group, _)| group.switchover.is_some());
+            let members = component_members
+                .clone()
+                .filter(|(group, _)| group.switchover.is_some());
             let members = members
                 .map(|(group, one)| Subject::of(group, one))
                 .collect();
             let action = Action::MovePrimaries(host.name.clone(), component.to_string(), members);
-            let lines =
-                own.filter_map(|(group, one)| target.asks(plan, one, group.switchover.as_ref()?));
+            let lines = component_members.filter_map(|(group, one)| {
+                target.query_command(plan, one, group.switchover.as_ref()?)
+            });
             let waiver = failed_switchover(self.waivers, component);
             let lines = lines.map(|line| match waiver {
                 Some(_) => format!("{line} || true"),
@@ -159,7 +166,7 @@ impl Maintenance<'_> {
             Stage {
                 watch: Watch::of(target, plan, component, led.contains(component.as_str())),
                 notes: Vec::from_iter(waiver.clone()),
-                ..Stage::alone(action, lines.collect())
+                ..Stage::single_step(action, lines.collect())
             }
         });
         stages.collect()
@@ -173,7 +180,7 @@ impl Maintenance<'_> {
             .map(|group| group.settles.as_secs());
         let seconds = settles.max().filter(|seconds| *seconds > 0);
         let lines = seconds.map(|seconds| format!("sleep {seconds}"));
-        Step::new(Action::CatchUp, Vec::from_iter(lines)).alone()
+        Step::new(Action::CatchUp, Vec::from_iter(lines)).into_stage()
     }
 
     fn plan(&self) -> &Plan {
@@ -190,7 +197,7 @@ impl Maintenance<'_> {
     }
 
     /// The components that a member on this host leads.
-    fn led_by(&self, host: &HostState) -> BTreeSet<&str> {
+    fn primaries_on(&self, host: &HostState) -> BTreeSet<&str> {
         let members = self.members(host).into_iter();
         let leaders = members.filter(|(_, one)| self.leaders.contains(one.name.as_str()));
         leaders.map(|(group, _)| group.component.as_str()).collect()

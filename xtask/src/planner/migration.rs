@@ -40,8 +40,9 @@ pub(crate) fn guards(target: &dyn Target, plan: &Plan, migrating: &Workload) -> 
         let guards = guards.filter(|guard| guard.clients.contains(&migrating.component));
         guards.map(move |guard| {
             let members = store.members.iter();
-            let asked = members.filter_map(|member| target.asks(plan, member, &guard.command));
-            asked.collect::<Vec<_>>().join(" || ")
+            let probes =
+                members.filter_map(|member| target.query_command(plan, member, &guard.command));
+            probes.collect::<Vec<_>>().join(" || ")
         })
     });
     lines.collect()
@@ -58,11 +59,12 @@ pub(crate) fn diagnosed(
     let mut asked = String::new();
     for (store, command) in plan.migration_diagnoses(migrating) {
         let members = store.members.iter().filter(|member| is_there(member));
-        let lines = Vec::from_iter(members.filter_map(|one| target.asks(plan, one, command)));
-        let words = ["any_of"]
+        let lines =
+            Vec::from_iter(members.filter_map(|one| target.query_command(plan, one, command)));
+        let args = ["any_of"]
             .into_iter()
             .chain(lines.iter().map(String::as_str));
-        asked += &quoted(&Vec::from_iter(words));
+        asked += &quoted(&Vec::from_iter(args));
         asked += " || true; ";
     }
     match asked.is_empty() {
@@ -77,10 +79,10 @@ pub(crate) fn stage(workload: &Workload, lines: Vec<String>) -> Stage {
     let timeout = workload
         .migration
         .as_ref()
-        .map_or(0, |own| own.timeout.as_secs());
+        .map_or(0, |migration| migration.timeout.as_secs());
     let mut stage = Step::new(Action::Migrate(name.to_string()), lines)
         .allowing(timeout)
-        .alone();
+        .into_stage();
     stage.notes.push(format!(
         "the migration of {name} is never undone: the previous release has to work with the new schema"
     ));

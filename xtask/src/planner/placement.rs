@@ -9,7 +9,7 @@ use lurus_spec::literal::{HostName, Name};
 use lurus_spec::model::Host;
 use lurus_spec::plan::Plan;
 use lurus_spec::prelude::Cluster;
-use lurus_spec::settings::pinned_members::{held_on, hold, recorded_host};
+use lurus_spec::settings::pinned_members::{hold, pinned_host, recorded_host};
 use lurus_spec::settings::{NAME, Record};
 
 use crate::changes::relocated::{is_numbered, is_rebuilt};
@@ -31,13 +31,13 @@ struct Batch {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Placement {
     moves: Vec<String>,
-    held: Vec<Batch>,
+    pinned: Vec<Batch>,
 }
 
 impl Placement {
     /// Turns the description into that of this pass.
     pub(crate) fn apply(&self, cluster: &mut Cluster) {
-        for batch in &self.held {
+        for batch in &self.pinned {
             for member in &batch.members {
                 hold(cluster, &batch.component, member, &batch.from);
             }
@@ -71,7 +71,7 @@ pub(crate) fn passes(plan: &Plan, observed: &Observed) -> Vec<Placement> {
             passes.resize(passes.len().max(turn + 1), Placement::default());
             passes[turn].moves.extend(batch.moves.iter().cloned());
             for earlier in &mut passes[..turn] {
-                earlier.held.push(batch.clone());
+                earlier.pinned.push(batch.clone());
             }
         }
     }
@@ -148,6 +148,6 @@ fn is_held_by_unfinished_pass(observed: &Observed, batch: &Batch) -> bool {
     let installed = unfinished.filter_map(|facts| facts.attempts.first()?.get(NAME));
     installed.map(|text| Record::parse(text)).any(|record| {
         let mut members = batch.members.iter();
-        members.any(|member| held_on(&record, &batch.component, member).is_some())
+        members.any(|member| pinned_host(&record, &batch.component, member).is_some())
     })
 }

@@ -13,10 +13,10 @@ use std::collections::BTreeSet;
 
 use camino::Utf8Path;
 use lurus_spec::plan::automation::{AutomatedStep, Automation, Effect, Values};
-use lurus_spec::plan::{Act, Member, Plan};
+use lurus_spec::plan::{Member, MemberAction, Plan};
 
-pub(crate) use self::resume::{Abandonment, Start, fitted};
-pub(crate) use self::stages::{STOPPED_BEFORE, Seen, label};
+pub(crate) use self::resume::{Abandonment, Start, match_journal};
+pub(crate) use self::stages::{STOPPED_BEFORE, StepObservation, label};
 use crate::observe::journal::Journals;
 use crate::safety::{CheckedPlan, Exception, Holds, State, check};
 use crate::step::Stage;
@@ -71,7 +71,7 @@ impl<'a> Procedure<'a> {
     }
 
     /// Whether a step changes nothing that clients or other commands use.
-    pub(crate) fn is_aside(&self, step: &AutomatedStep) -> bool {
+    pub(crate) fn has_no_side_effects(&self, step: &AutomatedStep) -> bool {
         step.effect == Effect::Scratch || step.effect == Effect::Stream && self.file.is_some()
     }
 
@@ -79,7 +79,8 @@ impl<'a> Procedure<'a> {
     pub(crate) fn overwrites(&self, from: usize) -> bool {
         let mut left = self.steps()[from..].iter();
         left.any(|step| {
-            matches!(step.effect, Effect::Destroy | Effect::Stream) && !self.is_aside(step)
+            matches!(step.effect, Effect::Destroy | Effect::Stream)
+                && !self.has_no_side_effects(step)
         })
     }
 
@@ -95,7 +96,7 @@ impl<'a> Procedure<'a> {
 
     /// Whether its outages depend on which members run.
     pub(crate) fn interrupts_members(&self) -> bool {
-        let interrupts = |step| stops_any(step) || acts(step).contains(&Act::Restart);
+        let interrupts = |step| stops_any(step) || acts(step).contains(&MemberAction::Restart);
         !self.sets_up_hosts() && self.steps().iter().any(interrupts)
     }
 
@@ -117,15 +118,15 @@ impl<'a> Procedure<'a> {
             checkpoint,
         };
         for (done, step) in self.steps().iter().enumerate().skip(from) {
-            is_locked |= !self.is_aside(step);
+            is_locked |= !self.has_no_side_effects(step);
             // After a precaution such as a backup, the checks would find other values.
-            is_recorded |= step.effect == Effect::Try || must_be_finished(step);
+            is_recorded |= step.effect == Effect::Trial || is_point_of_no_return(step);
             let checkpoint = Checkpoint {
                 done,
                 is_recorded,
-                may_be_refused: !is_committed && !is_rollout(step) && fails_as_a_whole(step),
+                may_be_refused: !is_committed && !is_rollout(step) && is_atomic(step),
             };
-            is_committed |= must_be_finished(step);
+            is_committed |= is_point_of_no_return(step);
             // A rollout takes the lock itself. Around it, the journal keeps other commands out.
             phases.extend(is_rollout(step).then(|| journal_only(checkpoint)));
             let plan = self.check(cluster, self.expected_stages(step, values, running))?;
@@ -176,8 +177,8 @@ pub(crate) fn is_rollout(step: &AutomatedStep) -> bool {
     matches!(step.effect, Effect::SetUp | Effect::Deploy)
 }
 
-fn acts(step: &AutomatedStep) -> Vec<Act> {
-    let acts = step.acts(&Values::new()).unwrap_or_default();
+fn acts(step: &AutomatedStep) -> Vec<MemberAction> {
+    let acts = step.actions(&Values::new()).unwrap_or_default();
     acts.into_iter().map(|(_, _, act)| act).collect()
 }
 
@@ -188,7 +189,7 @@ fn stops_members(step: &AutomatedStep) -> bool {
 
 /// Whether a step of a restore stops the members that have the data. Those of a service with volumes are also its clients.
 fn stops_store(plan: &Plan, automation: &Automation, step: &AutomatedStep) -> bool {
-    let acts = step.acts(&Values::new()).unwrap_or_default();
+    let acts = step.actions(&Values::new()).unwrap_or_default();
     let mut members = acts.iter().filter_map(|(_, name, _)| plan.member(name));
     automation.verb == "restore"
         && stops_any(step)
@@ -204,16 +205,21 @@ fn is_of_clients(step: &AutomatedStep) -> bool {
 }
 
 fn stops_any(step: &AutomatedStep) -> bool {
-    let stops = |act: &Act| matches!(act, Act::Stop | Act::Pause | Act::Erase);
+    let stops = |act: &MemberAction| {
+        matches!(
+            act,
+            MemberAction::Stop | MemberAction::Pause | MemberAction::Erase
+        )
+    };
     acts(step).iter().any(stops)
 }
 
 /// Whether a step that fails has changed nothing. Of several destructive commands, the first may have succeeded.
-fn fails_as_a_whole(step: &AutomatedStep) -> bool {
+fn is_atomic(step: &AutomatedStep) -> bool {
     !stops_any(step) && (step.effect != Effect::Destroy || acts(step).len() == 1)
 }
 
 /// Whether the procedure has to be finished once this step has begun.
-fn must_be_finished(step: &AutomatedStep) -> bool {
+fn is_point_of_no_return(step: &AutomatedStep) -> bool {
     matches!(step.effect, Effect::Destroy | Effect::SetUp) || stops_any(step)
 }

@@ -84,7 +84,7 @@ impl RollingRestart<'_> {
     fn batch(&self, units: &[Unit<'_>]) -> Stage {
         let (target, plan) = (self.runtime.target(), self.runtime.plan());
         let all = || units.iter().flatten();
-        let has_leader = all().any(|one| self.backend().leads(one));
+        let has_leader = all().any(|one| self.backend().is_leader(one));
         let watch = Watch::of(target, plan, self.component, has_leader);
         let switches = all().any(|one| one.is_serving() && one.workload.switchover.is_some());
         let waiver = failed_switchover(self.waivers, self.component).filter(|_| switches);
@@ -110,7 +110,7 @@ impl RollingRestart<'_> {
         let is_checker = checker.is_some_and(|checker| checker.host == unit[0].member.host);
         let mut hosts = plan.inventory.hosts().iter();
         let host = hosts.find(|host| host.name == unit[0].member.host);
-        let leads = unit.iter().any(|one| self.backend().leads(one));
+        let leads = unit.iter().any(|one| self.backend().is_leader(one));
         let readiness = unit.iter().map(|one| self.runtime.readiness(one.name()));
         (
             leads,

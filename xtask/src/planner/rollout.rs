@@ -42,7 +42,7 @@ pub(crate) type FactsByHost<'t> = BTreeMap<&'t str, &'t HostFacts>;
 /// How much is rolled out. The restore of a site has its own steps between two parts.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Extent {
-    Whole,
+    Full,
     /// Systems, files and images, but no member.
     SetUp,
     Rest,
@@ -79,7 +79,7 @@ pub(crate) struct Planner<'a> {
     /// The hosts that are left out because they are down.
     pub(crate) without: &'a [String],
     /// How many seconds an instance may take to pass its readiness check.
-    pub(crate) patience: Option<u64>,
+    pub(crate) timeout: Option<u64>,
     pub(crate) skips_migrations: bool,
     pub(crate) pass: &'a Pass,
     pub(crate) secrets: &'a LocalSecrets,
@@ -120,7 +120,7 @@ impl Planner<'_> {
         let mut stages = self.stages(observed, change, roles);
         let awaits = awaits_restore(&stages);
         // A restore makes its own backups, once the data is back.
-        if self.extent == Extent::Whole && self.without.is_empty() && !awaits {
+        if self.extent == Extent::Full && self.without.is_empty() && !awaits {
             first_runs::add(self.plan, observed, &mut stages);
         }
         self.extent.limit(&mut stages);
@@ -130,7 +130,7 @@ impl Planner<'_> {
 
     fn state(&self, observed: &Observed, change: &Change<'_>, roles: &Roles) -> State {
         let mut state = State::before_rollout(self.plan, observed, &roles.leaders);
-        (state.left_out, state.alerts) = (self.without.to_vec(), roles.alerts.clone());
+        (state.skipped_hosts, state.alerts) = (self.without.to_vec(), roles.alerts.clone());
         let forming =
             self.plan.workloads.iter().filter(|group| {
                 membership::becomes_a_cluster(group, change.before.members_of(group))

@@ -13,13 +13,13 @@ mod temporary;
 use std::collections::BTreeSet;
 
 use lurus_spec::literal::Name;
-use lurus_spec::plan::{Act, Kind, Member, Plan, Workload};
+use lurus_spec::plan::{Kind, Member, MemberAction, Plan, Workload};
 use lurus_spec::targets::hosts::Hosts;
 
 pub(crate) use self::change::Change;
 use super::restart::RollingRestart;
 use crate::backend::drain;
-use crate::backend::runtime::{self, OnHosts, Runtime};
+use crate::backend::runtime::{self, HostsRuntime, Runtime};
 use crate::observe::skipped_hosts;
 use crate::safety::rotation::Situation;
 use crate::safety::{CheckedPlan, Exception, State, Waivers, check, healthy};
@@ -32,9 +32,9 @@ use crate::system::target::On;
 pub(crate) struct Planner<'p> {
     plan: &'p Plan,
     on: On,
-    pub(crate) seen: Situation,
+    pub(crate) observed: Situation,
     /// Whether an earlier run was interrupted.
-    pub(crate) has_begun: bool,
+    pub(crate) is_resumed: bool,
     waivers: Waivers,
     /// The cluster after the rounds so far.
     state: State,
@@ -48,24 +48,27 @@ impl<'p> Planner<'p> {
     pub(crate) fn new(
         plan: &'p Plan,
         on: On,
-        seen: Situation,
-        has_begun: bool,
+        observed: Situation,
+        is_resumed: bool,
         waivers: Waivers,
     ) -> Self {
-        let mut state = State::new(plan, &seen.states, &seen.unready, &seen.leaders);
-        (state.holds, state.alerts) = (seen.holds.clone(), seen.alerts.clone());
-        (state.left_out, state.leaves_settings) = (seen.without.clone(), true);
+        let mut state = State::new(plan, &observed.states, &observed.unready, &observed.leaders);
+        (state.holds, state.alerts) = (observed.holds.clone(), observed.alerts.clone());
+        (state.skipped_hosts, state.leaves_settings) = (observed.down_hosts.clone(), true);
         let mut exception = Exception::Rotation;
-        if has_begun {
-            let components = plan.order.iter().map(|turn| turn.component.to_string());
+        if is_resumed {
+            let components = plan
+                .order
+                .iter()
+                .map(|start_step| start_step.component.to_string());
             (state.restarted, exception) = (components.collect(), Exception::BegunRotation);
         }
         Self {
             plan,
             on,
             state,
-            seen,
-            has_begun,
+            observed,
+            is_resumed,
             waivers: waivers.and(exception),
             restarted: BTreeSet::new(),
             warnings: Vec::new(),
@@ -89,8 +92,8 @@ impl<'p> Planner<'p> {
     }
 
     /// Comes before the first change, so that no host can miss one unnoticed. The next rollout catches it up.
-    fn leave_out(&mut self) -> Vec<Stage> {
-        let (plan, down) = (self.plan, &self.seen.without);
+    fn mark_skipped(&mut self) -> Vec<Stage> {
+        let (plan, down) = (self.plan, &self.observed.down_hosts);
         if down.is_empty() {
             return Vec::new();
         }
@@ -102,7 +105,7 @@ impl<'p> Planner<'p> {
         ));
         let (mut hosts, mut routed) = (BTreeSet::new(), Vec::new());
         for (group, member) in plan.members() {
-            if self.seen.takes_part(member) {
+            if self.observed.takes_part(member) {
                 hosts.insert(member.host.as_str());
             } else if group.kind == Kind::Service {
                 routed.extend(drain::is_routed(plan, group).then_some(member));
@@ -118,13 +121,13 @@ impl<'p> Planner<'p> {
             down.iter()
                 .map(move |down| Root(host).run(&["touch", &skipped_hosts::path(plan, down)]))
         });
-        let note = Stage::alone(Action::NoteMissed(down.clone()), marks.collect());
-        let mut keep_out = drain::keep_out(&Hosts, plan, &routed, down);
+        let note = Stage::single_step(Action::NoteMissed(down.clone()), marks.collect());
+        let mut keep_out = drain::keep_drained(&Hosts, plan, &routed, down);
         self.warnings.append(&mut keep_out.notes);
         vec![note, keep_out]
     }
 
-    /// The rolling restart of members of one component. `login` is that of [`OnHosts::temporary_login`].
+    /// The rolling restart of members of one component. `login` is that of [`HostsRuntime::temporary_login`].
     fn restart(
         &mut self,
         members: &[(&Workload, &Member)],
@@ -140,18 +143,18 @@ impl<'p> Planner<'p> {
                 workload,
                 member,
                 reason,
-                is_running: workload.kind == Kind::Service && !self.seen.is_stopped(member),
+                is_running: workload.kind == Kind::Service && !self.observed.is_stopped(member),
             });
-            if let Some(state) = self.seen.states.get_mut(member.name.as_str()) {
+            if let Some(state) = self.observed.states.get_mut(member.name.as_str()) {
                 state.is_running = true;
             }
         }
         let component = &group.component;
         self.restarted.insert(component.clone());
         let rolling = RollingRestart {
-            runtime: &*runtime_of(self.plan, self.on, &self.seen, login),
+            runtime: &*runtime_of(self.plan, self.on, &self.observed, login),
             component,
-            leaders: &self.seen.leaders,
+            leaders: &self.observed.leaders,
             // Not even `--anyway` lets a rotation stop a primary that has not handed over.
             waivers: Waivers::default(),
         };
@@ -160,7 +163,7 @@ impl<'p> Planner<'p> {
 
     /// The line that runs a command in a member.
     fn inside(&self, member: &Member, command: &[String]) -> Result<String, Failure> {
-        let act = Act::Run(command.to_vec());
+        let act = MemberAction::Run(command.to_vec());
         let line = self.on.target().command(self.plan, member, &act);
         line.ok_or_else(|| {
             Failure::Machine(format!("{}: no command can be run in it", member.name))
@@ -182,7 +185,7 @@ fn runtime_of<'p>(
     if on != On::Hosts {
         return runtime::of(on, plan);
     }
-    let mut runtime = OnHosts::new(plan, None).without(&seen.without);
+    let mut runtime = HostsRuntime::new(plan, None).without(&seen.down_hosts);
     runtime.unready.clone_from(&seen.unready);
     runtime.temporary_login = login;
     Box::new(runtime)

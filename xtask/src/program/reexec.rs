@@ -15,7 +15,7 @@ use crate::system::outcome::Failure;
 use crate::system::terminal::eprint;
 
 /// Set for the program that starts over, so that it does so only once.
-const AGAIN: &str = "LURUS_COMPILED_AGAIN";
+const REEXEC_VARIABLE: &str = "LURUS_COMPILED_AGAIN";
 
 /// Gives the sources of the description the current time, so that cargo compiles them, and replaces this process with the new program.
 /// `word` is the command of cargo that started it, `run` or `test`; `from` is the checkout whose files it was compiled from, if it
@@ -36,7 +36,7 @@ fn try_to(word: &str, from: Option<&str>) -> Result<(), Failure> {
         None => "compiled before spec/ changed, although its files are older".to_owned(),
     };
     let _first = FIRST.lock();
-    if env::var_os(AGAIN).is_some() {
+    if env::var_os(REEXEC_VARIABLE).is_some() {
         return Err(Failure::Machine(format!(
             "this program was {was}: run `cargo clean --workspace`, and try again"
         )));
@@ -67,6 +67,6 @@ fn try_to(word: &str, from: Option<&str>) -> Result<(), Failure> {
     if word == "run" {
         cargo.args(["--quiet", "--bin", &stem(Path::new(&program))]);
     }
-    cargo.arg("--").args(arguments).env(AGAIN, "1");
+    cargo.arg("--").args(arguments).env(REEXEC_VARIABLE, "1");
     Err(no_cargo(cargo.current_dir(env::current_dir()?).exec()))
 }

@@ -82,8 +82,11 @@ impl Metadata {
         cargo.args(["metadata", "--no-deps", "--format-version=1"]);
         let output = cargo.output().map_err(no_cargo)?;
         if !output.status.success() {
-            let said = String::from_utf8_lossy(&output.stderr);
-            return Err(Failure::Machine(format!("cargo metadata: {}", said.trim())));
+            let stderr = String::from_utf8_lossy(&output.stderr);
+            return Err(Failure::Machine(format!(
+                "cargo metadata: {}",
+                stderr.trim()
+            )));
         }
         Ok(serde_json::from_slice(&output.stdout)?)
     }

@@ -12,23 +12,23 @@ use lurus_spec::product::redis::RedisCluster;
 #[derive(Clone, Copy, Debug)]
 pub struct Change {
     /// Describes the change to the operator.
-    pub says: &'static str,
+    pub description: &'static str,
     /// The component whose members are checked.
     pub component: &'static str,
     /// Applies the change to a description.
     pub make: fn(&mut Cluster),
     /// The command that shows the value inside a member; `None` for a member that does not have it.
-    pub ask: fn(&Member) -> Option<Vec<String>>,
+    pub query_command: fn(&Member) -> Option<Vec<String>>,
     /// The output that is expected after the change, and not before it.
     pub answer: &'static str,
 }
 
 /// Gives Redis more memory for its data. This recreates every member of a quorum, masters included.
 pub const MORE_MEMORY: Change = Change {
-    says: "redis max_memory becomes 1GiB",
+    description: "redis max_memory becomes 1GiB",
     component: "redis",
     make: more_memory,
-    ask: memory,
+    query_command: memory,
     answer: "maxmemory\n1073741824",
 };
 
@@ -44,6 +44,6 @@ fn more_memory(cluster: &mut Cluster) {
 fn memory(member: &Member) -> Option<Vec<String>> {
     // Members that only export metrics or form the cluster have no client port.
     let port = member.port("client")?.to_string();
-    let words = ["redis-cli", "-p", &port, "config", "get", "maxmemory"];
-    Some(words.map(str::to_owned).to_vec())
+    let args = ["redis-cli", "-p", &port, "config", "get", "maxmemory"];
+    Some(args.map(str::to_owned).to_vec())
 }

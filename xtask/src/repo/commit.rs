@@ -166,8 +166,10 @@ pub(crate) fn checked_out<'p>(
 /// The files below a folder that git would commit and has not; none outside of a repository.
 pub(crate) fn uncommitted(folder: &Utf8Path) -> Result<Vec<String>, Failure> {
     let status = ["status", "--porcelain", "--untracked-files=all", "--", "."];
-    let said = Git(folder).ask(&status)?.unwrap_or_default();
-    let files = said.lines().filter_map(|line| line.trim().split_once(' '));
+    let output = Git(folder).ask(&status)?.unwrap_or_default();
+    let files = output
+        .lines()
+        .filter_map(|line| line.trim().split_once(' '));
     let files = files.map(|(_, path)| path.trim().to_owned());
     Ok(files
         .filter(|path| !is_stray(path.trim_matches('"')))

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use lurus_spec::check::{all_rules, check_beside, check_deployed};
+use lurus_spec::check::{all_rules, check_against_earlier, check_deployed};
 use lurus_spec::component::{Cluster, Rule};
 use lurus_spec::file_tree::{FileTree, TreePath};
 use lurus_spec::literal::Name;
@@ -58,8 +58,8 @@ pub(crate) fn clusters(workspace: &Workspace, name: Option<&str>) -> Result<Vec<
 }
 
 /// The findings of each cluster, and the compiled cluster if it has no errors.
-pub(crate) fn judge(clusters: &[Cluster]) -> Vec<(&Cluster, Report, Option<Compiled>)> {
-    let mut judged = threads::each(clusters, |cluster| match compile(cluster) {
+pub(crate) fn check_and_compile(clusters: &[Cluster]) -> Vec<(&Cluster, Report, Option<Compiled>)> {
+    let mut validated = threads::each(clusters, |cluster| match compile(cluster) {
         Ok(compiled) => {
             let plans = compiled.plans.iter().map(|(name, plan)| (*name, plan));
             let mut report = check_deployed(cluster, plans);
@@ -93,12 +93,12 @@ pub(crate) fn judge(clusters: &[Cluster]) -> Vec<(&Cluster, Report, Option<Compi
             )
         });
         if let Some(finding) = finding {
-            judged[later].1.push(finding);
-            judged[later].2 = None;
+            validated[later].1.push(finding);
+            validated[later].2 = None;
             continue;
         }
-        let (found, accepted) = check_beside(&clusters[later], &clusters[..later]);
-        let (_, report, compiled) = &mut judged[later];
+        let (found, accepted) = check_against_earlier(&clusters[later], &clusters[..later]);
+        let (_, report, compiled) = &mut validated[later];
         if found.has_errors() {
             *compiled = None;
         }
@@ -107,19 +107,19 @@ pub(crate) fn judge(clusters: &[Cluster]) -> Vec<(&Cluster, Report, Option<Compi
             compiled.accepted.extend(accepted);
         }
     }
-    judged
+    validated
 }
 
-/// [`judge`] for the clusters of a repository, whose generated files show what was edited.
-pub(crate) fn judge_in<'c>(
+/// [`check_and_compile`] for the clusters of a repository, whose generated files show what was edited.
+pub(crate) fn check_and_compile_in<'c>(
     workspace: &Workspace,
     clusters: &'c [Cluster],
 ) -> Vec<(&'c Cluster, Report, Option<Compiled>)> {
-    let mut judged = judge(clusters);
-    for (cluster, report, _) in &mut judged {
+    let mut validated = check_and_compile(clusters);
+    for (cluster, report, _) in &mut validated {
         point_at_edits(workspace, cluster, report);
     }
-    judged
+    validated
 }
 
 /// The summary line after the findings of a cluster; `None` if there are no findings.
@@ -136,8 +136,8 @@ pub(crate) fn summary(cluster: &Cluster, report: &Report) -> Option<String> {
 }
 
 /// The findings of all clusters. A finding in a function that several clusters share is listed once.
-pub(crate) fn found(judged: &[(&Cluster, Report, Option<Compiled>)]) -> Report {
-    let reports = judged.iter().map(|(_, report, _)| report);
+pub(crate) fn found(validated: &[(&Cluster, Report, Option<Compiled>)]) -> Report {
+    let reports = validated.iter().map(|(_, report, _)| report);
     reports.flat_map(Report::iter).cloned().collect()
 }
 
@@ -158,12 +158,12 @@ pub(crate) fn of(
     name: Option<&str>,
     warnings: Warnings,
 ) -> Result<Description, Failure> {
-    let judged = judge_in(workspace, clusters);
+    let validated = check_and_compile_in(workspace, clusters);
     let mut compiled = Vec::new();
     let mut found = Report::default();
     let mut summaries = String::new();
     let mut refused = false;
-    for (cluster, report, result) in judged {
+    for (cluster, report, result) in validated {
         if report.has_errors() || warnings == Warnings::Shown {
             summaries.extend(summary(cluster, &report));
             found.extend(report);
@@ -177,7 +177,7 @@ pub(crate) fn of(
         return Err(Failure::Refused);
     }
     let scope = match name {
-        None => Scope::Whole,
+        None => Scope::All,
         Some(name) => {
             Scope::Folder(TreePath::new(name).expect("a cluster's name is the name of its folder"))
         }
@@ -209,13 +209,13 @@ impl Description {
     }
 
     /// Fails if the generated files do not match the description.
-    pub(crate) fn must_be_fresh(&self, workspace: &Workspace) -> Result<(), Failure> {
+    pub(crate) fn ensure_fresh(&self, workspace: &Workspace) -> Result<(), Failure> {
         match sync(&self.tree(), &workspace.generated, &self.scope, Mode::Check)? {
             // Git may have written them since the last `gen`.
             Outcome::Fresh => Ok(make_mounts_readable(&workspace.generated)?),
             Outcome::Stale(_) | Outcome::Written(_) => Err(Failure::Machine(format!(
                 "{} is not what spec/ says now: run `cargo xtask diff` to see how it differs, and `cargo xtask gen` to write it",
-                workspace.shown(&workspace.generated)
+                workspace.display_path(&workspace.generated)
             ))),
         }
     }
@@ -225,7 +225,7 @@ impl Description {
 pub(crate) fn rules(workspace: &Workspace) -> Vec<&'static Rule> {
     let mut rules = all_rules();
     for cluster in (workspace.spec.clusters)() {
-        rules.extend(lurus_spec::check::accepted::own_rules(&cluster));
+        rules.extend(lurus_spec::check::accepted::custom_rules(&cluster));
     }
     rules.sort_by_key(|rule| rule.code);
     rules.dedup_by_key(|rule| rule.code);
@@ -240,13 +240,13 @@ mod tests {
     #[test]
     fn a_finding_that_clusters_share_is_found_once() {
         let clusters = clusters();
-        let mut judged = judge(&clusters);
-        let before = found(&judged).errors();
-        for (_, report, _) in &mut judged {
+        let mut validated = check_and_compile(&clusters);
+        let before = found(&validated).errors();
+        for (_, report, _) in &mut validated {
             report.push(Diagnostic::error(None, "of a function that both call"));
         }
-        assert!(judged.len() > 1, "several clusters are described");
-        assert_eq!(found(&judged).errors(), before + 1);
+        assert!(validated.len() > 1, "several clusters are described");
+        assert_eq!(found(&validated).errors(), before + 1);
     }
 
     #[test]
@@ -254,9 +254,10 @@ mod tests {
         let mut shop = shop::clusters().remove(0);
         shop.recovers.clear();
         shop.survives.clear();
-        shop.components.retain(|own| own.kind() != "backups");
+        shop.components
+            .retain(|component| component.kind() != "backups");
         let clusters = [shop];
-        let [(_, report, None)] = &judge(&clusters)[..] else {
+        let [(_, report, None)] = &check_and_compile(&clusters)[..] else {
             panic!("it was compiled");
         };
         let errors = Vec::from_iter(report.iter().take(report.errors()).map(|it| &it.title));
@@ -267,8 +268,8 @@ mod tests {
     fn clusters_of_one_name_are_refused() {
         let mut twice = clusters();
         twice.extend(clusters());
-        let judged = judge(&twice);
-        let (first, second) = judged.split_at(twice.len() / 2);
+        let validated = check_and_compile(&twice);
+        let (first, second) = validated.split_at(twice.len() / 2);
         assert!(first.iter().all(|(_, report, _)| !report.has_errors()));
         for (cluster, report, compiled) in second {
             assert!(report.has_errors() && compiled.is_none());

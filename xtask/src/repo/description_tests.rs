@@ -8,7 +8,7 @@ use lurus_spec::component::Cluster;
 use lurus_spec::report::{Report, Style, render};
 
 use crate::Spec;
-use crate::repo::description::{Description, found, judge};
+use crate::repo::description::{Description, check_and_compile, found};
 use crate::repo::sync::Scope;
 use crate::repo::workspace::Workspace;
 use crate::system::outcome::Failure;
@@ -73,7 +73,7 @@ impl Tests {
     /// With the command that writes them.
     pub fn is_fresh(&self) {
         let Compilation { description, .. } = self.without_errors();
-        or_panic(description.must_be_fresh(&workspace(self.clusters)));
+        or_panic(description.ensure_fresh(&workspace(self.clusters)));
     }
 
     fn shared(&self) -> &Compilation {
@@ -98,7 +98,7 @@ impl Tests {
 
 impl Compilation {
     fn of(clusters: &[Cluster]) -> Self {
-        let judged = judge(clusters);
+        let judged = check_and_compile(clusters);
         let findings = found(&judged);
         let digests = judged.iter();
         let digests = digests.map(|(.., compiled)| Some(compiled.as_ref()?.tree.digest()));
@@ -107,7 +107,7 @@ impl Compilation {
         Self {
             findings,
             digests,
-            description: Description::new(compiled.collect(), clusters, Scope::Whole),
+            description: Description::new(compiled.collect(), clusters, Scope::All),
         }
     }
 }

@@ -12,7 +12,7 @@ use lurus_spec::file_tree::{File, FileTree, TreePath, digest};
 /// Each file that `gen` wrote, with the digests of its known versions.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Manifest {
-    written: BTreeMap<TreePath, BTreeSet<String>>,
+    digests: BTreeMap<TreePath, BTreeSet<String>>,
 }
 
 /// The file name of the manifest in its directory.
@@ -32,20 +32,20 @@ impl Manifest {
     pub(crate) fn listing<'a>(paths: impl Iterator<Item = &'a TreePath>) -> Manifest {
         let written = paths.map(|path| (path.clone(), BTreeSet::new()));
         Manifest {
-            written: written.collect(),
+            digests: written.collect(),
         }
     }
 
     /// The manifest of files that are treated as written by `gen`.
     pub fn of_contents<'a>(files: impl IntoIterator<Item = (&'a TreePath, &'a [u8])>) -> Manifest {
-        let mut written = BTreeMap::<_, BTreeSet<_>>::new();
+        let mut digests = BTreeMap::<_, BTreeSet<_>>::new();
         for (path, text) in files {
-            written
+            digests
                 .entry(path.clone())
                 .or_default()
                 .insert(digest(text));
         }
-        Manifest { written }
+        Manifest { digests }
     }
 
     /// The manifest after the files of one folder moved to another.
@@ -58,10 +58,10 @@ impl Manifest {
                 None => path,
             }
         };
-        let written = self.written.into_iter();
+        let written = self.digests.into_iter();
         let written = written.map(|(path, digests)| (moved(path), digests));
         let written = written.collect();
-        Manifest { written }
+        Manifest { digests: written }
     }
 
     /// Parses lines of `path` or `sha256  path`, and skips all others, so both sides of a conflict count.
@@ -70,23 +70,23 @@ impl Manifest {
     pub fn parse(text: &str) -> Manifest {
         let is_digest =
             |text: &str| text.len() == 64 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
-        let mut written = BTreeMap::<_, BTreeSet<_>>::new();
+        let mut digests = BTreeMap::<_, BTreeSet<_>>::new();
         for line in text.lines() {
             let (digest, path) = match line.split_once("  ") {
                 Some((digest, path)) if is_digest(digest) => (Some(digest.to_owned()), path),
                 Some(_) | None => (None, line),
             };
             if let Ok(path) = TreePath::new(path) {
-                written.entry(path).or_default().extend(digest);
+                digests.entry(path).or_default().extend(digest);
             }
         }
-        Manifest { written }
+        Manifest { digests }
     }
 
     /// Adds the digests that `other` has for the paths of this manifest.
     pub(crate) fn add_digests(&mut self, other: Manifest) {
-        for (path, digests) in other.written {
-            if let Some(known) = self.written.get_mut(&path) {
+        for (path, digests) in other.digests {
+            if let Some(known) = self.digests.get_mut(&path) {
                 known.extend(digests);
             }
         }
@@ -94,15 +94,15 @@ impl Manifest {
 
     /// The entries for which `is_ours` is true, and the others.
     pub fn split(self, is_ours: impl Fn(&TreePath) -> bool) -> (Manifest, Manifest) {
-        let written = self.written.into_iter();
+        let written = self.digests.into_iter();
         let (ours, others) = written.partition(|(path, _)| is_ours(path));
-        (Manifest { written: ours }, Manifest { written: others })
+        (Manifest { digests: ours }, Manifest { digests: others })
     }
 
     /// The entries of both manifests. If both have a path, the entry of this one is used.
     #[must_use]
     pub fn with(self, mut others: Manifest) -> Manifest {
-        others.written.extend(self.written);
+        others.digests.extend(self.digests);
         others
     }
 
@@ -117,26 +117,26 @@ impl Manifest {
     /// Sorted lines of `sha256  path`, which `sha256sum --check` reads as well.
     pub(crate) fn digests(&self) -> String {
         let mut text = String::new();
-        for (path, digests) in &self.written {
+        for (path, digests) in &self.digests {
             text.extend(digests.iter().map(|digest| format!("{digest}  {path}\n")));
         }
         text
     }
 
     /// Whether `gen` wrote a file at this path, whatever is there now.
-    pub fn knows(&self, path: &TreePath) -> bool {
-        self.written.contains_key(path)
+    pub fn contains(&self, path: &TreePath) -> bool {
+        self.digests.contains_key(path)
     }
 
     /// Whether `gen` wrote this content at this path.
     pub fn wrote(&self, path: &TreePath, content: &[u8]) -> bool {
-        let digests = self.written.get(path);
+        let digests = self.digests.get(path);
         digests.is_some_and(|digests| digests.contains(&digest(content)))
     }
 
     /// Every path, sorted.
     pub fn paths(&self) -> impl Iterator<Item = &TreePath> {
-        self.written.keys()
+        self.digests.keys()
     }
 }
 
@@ -165,7 +165,7 @@ mod tests {
         assert_eq!(Manifest::parse(&text), manifest);
         assert!(manifest.wrote(&path("b/c"), b"x"));
         assert!(!manifest.wrote(&path("b/c"), b"y"));
-        assert!(!manifest.knows(&path("b")));
+        assert!(!manifest.contains(&path("b")));
     }
 
     #[test]

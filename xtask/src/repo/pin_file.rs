@@ -14,7 +14,7 @@ use toml::de::DeTable;
 
 use crate::repo::workspace::Workspace;
 use crate::system::outcome::Failure;
-use crate::system::terminal::{GOOD, count, print};
+use crate::system::terminal::{SUCCESS, count, print};
 
 pub(crate) const PATH: &str = "spec/images.toml";
 
@@ -51,7 +51,7 @@ impl PinFile {
     pub(crate) fn write(&self, mut edits: Vec<(&Entry, Image)>) -> Result<(), Failure> {
         edits.retain(|(entry, image)| entry.image != *image);
         if edits.is_empty() {
-            return print(&format!("{GOOD}unchanged:{GOOD:#} {PATH}\n"));
+            return print(&format!("{SUCCESS}unchanged:{SUCCESS:#} {PATH}\n"));
         }
         edits.sort_by_key(|(entry, _)| entry.span.start);
         let mut text = self.text.clone();
@@ -71,9 +71,9 @@ impl PinFile {
         is_of_kind: fn(&str) -> bool,
         pins: &BTreeMap<String, Image>,
     ) -> Result<(), Failure> {
-        let own = self.entries.iter().filter(|entry| is_of_kind(&entry.name));
+        let matching_entries = self.entries.iter().filter(|entry| is_of_kind(&entry.name));
         let (kept, mut gone): (Vec<_>, Vec<_>) =
-            own.partition(|entry| pins.get(&entry.name) == Some(&entry.image));
+            matching_entries.partition(|entry| pins.get(&entry.name) == Some(&entry.image));
         gone.sort_by_key(|entry| entry.span.start);
         let (mut text, mut changes) = (format!("{}\n", self.text.trim_end()), Vec::new());
         for Entry { name, image, span } in gone.iter().rev() {
@@ -115,7 +115,7 @@ impl PinFile {
 
 fn print_written(images: usize) -> Result<(), Failure> {
     print(&format!(
-        "{GOOD}written:{GOOD:#} {} in {PATH}; `cargo xtask diff` shows the cost, and `cargo xtask gen` writes the files\n",
+        "{SUCCESS}written:{SUCCESS:#} {} in {PATH}; `cargo xtask diff` shows the cost, and `cargo xtask gen` writes the files\n",
         count(images, "image")
     ))
 }

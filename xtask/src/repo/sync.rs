@@ -30,7 +30,7 @@ use std::io;
 use camino::{Utf8Path, Utf8PathBuf};
 use lurus_spec::file_tree::{File, FileTree, TreeError, TreePath};
 
-pub use self::baseline::{Before, Comparison};
+pub use self::baseline::{Baseline, Comparison};
 pub use self::compare::{Changes, FileDiff, Kind};
 use self::compare::{OnDisk, compare};
 pub(crate) use self::modes::make_mounts_readable;
@@ -61,7 +61,7 @@ pub enum Mode {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Scope {
     /// The whole directory: files that `gen` wrote earlier and that are not in the tree any more are stray.
-    Whole,
+    All,
     /// One folder, which contains every file of the tree. Files that `gen` wrote elsewhere stay, also in the manifest.
     Folder(TreePath),
 }
@@ -70,7 +70,7 @@ impl Scope {
     /// Whether a path belongs to this part.
     pub fn holds(&self, path: &TreePath) -> bool {
         match self {
-            Scope::Whole => true,
+            Scope::All => true,
             Scope::Folder(folder) => path
                 .as_str()
                 .strip_prefix(folder.as_str())
@@ -147,25 +147,25 @@ fn sync_by(
     };
     // Files that `gen` wrote outside of the scope stay like those of others, and the new manifest still lists them.
     let (ours, others) = OnDisk::manifest(dir)?.split(|path| scope.holds(path));
-    let whole = whole(tree, dir, others.clone())?;
-    let disk = OnDisk::read(dir, &whole, ours)?;
-    let changes = compare(&whole, &disk);
+    let full_tree = with_metadata(tree, dir, others.clone())?;
+    let disk = OnDisk::read(dir, &full_tree, ours)?;
+    let changes = compare(&full_tree, &disk);
     if changes.is_empty() {
         return Ok(Outcome::Fresh);
     }
     let (Mode::Write, Some(lock)) = (mode, lock) else {
         return Ok(Outcome::Stale(changes));
     };
-    if !changes.in_the_way.is_empty() {
-        let paths = changes.in_the_way.iter();
+    if !changes.conflicts.is_empty() {
+        let paths = changes.conflicts.iter();
         return Err(SyncError::InTheWay {
             dir: dir.to_owned(),
             paths: paths.map(|path| path.display().to_string()).collect(),
         });
     }
-    let written = Manifest::of(tree).with(others);
-    digests::record(dir, &written, || {
-        lock.replace(&whole, &disk, &changes, swap)
+    let manifest = Manifest::of(tree).with(others);
+    digests::record(dir, &manifest, || {
+        lock.replace(&full_tree, &disk, &changes, swap)
     })?;
     make_mounts_readable(dir)?;
     Ok(Outcome::Written(changes))
@@ -182,11 +182,11 @@ const FOLDED: &str = "\
 
 /// The tree with the files that describe all of it: the manifest, which keeps the entries of `others`, and `.gitattributes`
 /// if there is none.
-fn whole(tree: &FileTree, dir: &Utf8Path, others: Manifest) -> Result<FileTree, SyncError> {
-    let mut whole = tree.clone();
+fn with_metadata(tree: &FileTree, dir: &Utf8Path, others: Manifest) -> Result<FileTree, SyncError> {
+    let mut full_tree = tree.clone();
     let mut add = |name: &str, file| {
         TreePath::new(name)
-            .and_then(|path| whole.insert(path, file))
+            .and_then(|path| full_tree.insert(path, file))
             .map_err(SyncError::Reserved)
     };
     add(
@@ -196,7 +196,7 @@ fn whole(tree: &FileTree, dir: &Utf8Path, others: Manifest) -> Result<FileTree, 
     if fs_err::symlink_metadata(dir.join(ATTRIBUTES)).is_err() {
         add(ATTRIBUTES, File::text(FOLDED))?;
     }
-    Ok(whole)
+    Ok(full_tree)
 }
 
 impl From<io::Error> for SyncError {

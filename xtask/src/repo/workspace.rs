@@ -94,7 +94,7 @@ impl Workspace {
     }
 
     /// A path for messages: relative to the root of the repository if it is inside.
-    pub(crate) fn shown<'a>(&self, path: &'a Utf8Path) -> &'a Utf8Path {
+    pub(crate) fn display_path<'a>(&self, path: &'a Utf8Path) -> &'a Utf8Path {
         path.strip_prefix(&self.root).unwrap_or(path)
     }
 

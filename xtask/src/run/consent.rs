@@ -62,7 +62,7 @@ impl Consent {
 }
 
 /// The question before data is overwritten. It needs the cluster's name, because `y` is typed from habit.
-pub(super) fn ask_for_name(name: &str, on: On) -> Result<(), Failure> {
+pub(super) fn prompt_for_name(name: &str, on: On) -> Result<(), Failure> {
     if !io::stdin().is_terminal() {
         return Err(Failure::Usage(format!(
             "this overwrites data, and nobody can answer here, so nothing was changed: add `--confirm {name}`"

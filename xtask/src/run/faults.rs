@@ -19,7 +19,7 @@ use crate::run::script::script;
 use crate::safety::{State, Waivers, check, healthy};
 use crate::step::{Reason, Restart, Stage};
 use crate::system::outcome::Failure;
-use crate::system::remote::few;
+use crate::system::remote::map_limited;
 use crate::system::target::On;
 
 static CLUSTER: LazyLock<Compiled> = LazyLock::new(|| {
@@ -159,7 +159,7 @@ fn survives_every_fault(group: &'static str, members: usize, reason: Reason) {
         ["fails", "hangs"].map(|fault| format!("faulty='{call}' from={from} fault={fault}"))
     });
     let resumed = Mutex::new(BTreeSet::new());
-    few(4, &Vec::from_iter(cases), |case| {
+    map_limited(4, &Vec::from_iter(cases), |case| {
         let hosts = Hosts::new(group, reason);
         if let Err(failure) = hosts.run(case) {
             assert!(matches!(failure, Failure::Machine(_)), "{case}");

@@ -26,7 +26,7 @@ pub(crate) struct JournalFiles<'a> {
     on: On,
     shell: &'a Shell<'a>,
     /// What the plan is made from.
-    pub(crate) seen: Journals,
+    pub(crate) observed: Journals,
     /// `local` has no hosts to lock. This lock lasts until the file is closed.
     _local_lock: Option<File>,
 }
@@ -47,19 +47,19 @@ impl<'a> JournalFiles<'a> {
             plan,
             on,
             shell,
-            seen: Journals::of(plan, on, &Observer::new(plan, on, shell).observe(&[]))
+            observed: Journals::of(plan, on, &Observer::new(plan, on, shell).observe(&[]))
                 .map_err(Failure::Machine)?,
             _local_lock: local_lock,
         })
     }
 
     pub(super) fn abandon(&self, abandonment: &Abandonment<'_>) -> Result<(), Failure> {
-        self.must_be_unchanged()?;
+        self.ensure_unchanged()?;
         self.lift(&abandonment.lifted)?;
         if let Some(guard) = abandonment.guard {
             self.write("abandon", &guard.json())?;
         }
-        match &self.seen.unfinished {
+        match &self.observed.unfinished {
             Some(journal) => self.write("end", &journal.began),
             None => Ok(()),
         }
@@ -73,11 +73,11 @@ impl<'a> JournalFiles<'a> {
         self.write("end-attempt", "")
     }
 
-    fn must_be_unchanged(&self) -> Result<(), Failure> {
+    fn ensure_unchanged(&self) -> Result<(), Failure> {
         let observer = Observer::new(self.plan, self.on, self.shell);
-        let now = observer.only(self.seen.remote_hosts()).observe(&[]);
+        let now = observer.only(self.observed.remote_hosts()).observe(&[]);
         let now = Journals::of(self.plan, self.on, &now).map_err(Failure::Machine)?;
-        if now.unfinished == self.seen.unfinished {
+        if now.unfinished == self.observed.unfinished {
             return Ok(());
         }
         let why = "another procedure has run meanwhile: repeat the command";
@@ -90,7 +90,7 @@ impl<'a> JournalFiles<'a> {
     }
 
     fn write(&self, word: &str, text: &str) -> Result<(), Failure> {
-        let (seen, folder) = (&self.seen, &self.seen.folder);
+        let (seen, folder) = (&self.observed, &self.observed.folder);
         if seen.hosts.is_empty() {
             let why = "cannot record the progress, because no host answers by ssh";
             return Err(Failure::Machine(why.to_owned()));
@@ -129,18 +129,18 @@ impl<'a> Recorder<'a> {
             files,
             journal,
             supersedes,
-            saved: RefCell::new(files.seen.unfinished.clone()),
+            saved: RefCell::new(files.observed.unfinished.clone()),
             has_locked: Cell::new(false),
         }
     }
 
     /// A phase is about to begin. Nothing is written without the lock.
-    pub(super) fn reach(&self, phase: &Phase, values: Values) -> Result<(), Failure> {
+    pub(super) fn begin_phase(&self, phase: &Phase, values: Values) -> Result<(), Failure> {
         let Some(checkpoint) = phase.checkpoint.filter(|_| phase.needs_lock) else {
             return Ok(());
         };
         if !self.has_locked.replace(true) {
-            self.files.must_be_unchanged()?;
+            self.files.ensure_unchanged()?;
         }
         if checkpoint.done == self.journal.steps.len() {
             self.files.lift(&self.supersedes)?;

@@ -42,9 +42,9 @@ pub(crate) struct HostLock<'a> {
     /// The ID of its entry in the history.
     id: String,
     /// The last entry of each host when the plan was made.
-    seen: BTreeMap<&'a str, String>,
+    last_entries: BTreeMap<&'a str, String>,
     /// Whether the command has `--without`.
-    has_way_around: bool,
+    has_workaround: bool,
 }
 
 impl<'a> HostLock<'a> {
@@ -62,22 +62,22 @@ impl<'a> HostLock<'a> {
             command,
             deployment: Deployment::default(),
             id: digest(unique.as_bytes())[..16].to_owned(),
-            seen: BTreeMap::new(),
-            has_way_around: false,
+            last_entries: BTreeMap::new(),
+            has_workaround: false,
         }
     }
 
     /// The same lock for another entry in the history, whatever has run since the plan.
     pub(super) fn renewed(&self) -> Self {
         Self::new(self.plan, self.shell, self.hosts.clone(), self.command)
-            .with_way_around(self.has_way_around)
+            .with_workaround(self.has_workaround)
             .deploying(self.deployment.clone())
     }
 
     /// If the work fails and hosts have died meanwhile, the failure names `--without`.
-    pub(crate) fn with_way_around(self, has_way_around: bool) -> Self {
+    pub(crate) fn with_workaround(self, has_workaround: bool) -> Self {
         Self {
-            has_way_around,
+            has_workaround,
             ..self
         }
     }
@@ -88,17 +88,22 @@ impl<'a> HostLock<'a> {
 
     /// The lock for a plan that holds only while the hosts have these histories.
     pub(crate) fn planned_at<'h>(self, histories: impl IntoIterator<Item = &'h History>) -> Self {
-        let ids = histories.into_iter().map(|own| own.last_id().to_owned());
-        let seen = self.hosts.iter().copied().zip(ids).collect();
-        Self { seen, ..self }
+        let ids = histories
+            .into_iter()
+            .map(|history| history.last_id().to_owned());
+        let last_entries = self.hosts.iter().copied().zip(ids).collect();
+        Self {
+            last_entries,
+            ..self
+        }
     }
 
     /// The same with the histories that they have now. A command that delivers files names their checkout, which has to contain the
     /// deployed commit.
     pub(crate) fn planned_now(self, checkout: Option<&Checkout>) -> Result<Self, Failure> {
         let answers = History::ask(self.plan, self.shell, &self.hosts, 1);
-        let silent = answers.iter().filter_map(|answer| answer.as_ref().err());
-        refuse(silent.cloned().collect())?;
+        let unreachable = answers.iter().filter_map(|answer| answer.as_ref().err());
+        refuse(unreachable.cloned().collect())?;
         if let Some(checkout) = checkout {
             let cluster = self.plan.folder.as_str();
             refuse(missing_commits(cluster, checkout, answers.iter().flatten()))?;
@@ -114,7 +119,7 @@ impl<'a> HostLock<'a> {
         let signals = Deferred::begin()?;
         let time = expanded(NOW);
         let holder = self.holder(&me(), &time);
-        if let Err(failure) = self.take(&holder, &time) {
+        if let Err(failure) = self.acquire(&holder, &time) {
             // Also where it seems to have failed: only the answer may have been lost.
             signals.clean_up(|| drop(self.release("unused", &holder)));
             return Err(failure);
@@ -125,10 +130,10 @@ impl<'a> HostLock<'a> {
             Err(_) if interrupt::is_requested() => "interrupted",
             Err(_) => "failed",
         };
-        let mut silent = Vec::new();
+        let mut unreachable = Vec::new();
         let was_interrupted = signals.clean_up(|| {
             for (host, kept) in self.release(result, &holder) {
-                silent.push(host);
+                unreachable.push(host);
                 eprint(&format!("{WARNING}warning:{WARNING:#} {kept}\n"));
             }
         });
@@ -137,14 +142,14 @@ impl<'a> HostLock<'a> {
             let why = "interrupted: the same command does whatever is left";
             return Err(Failure::Machine(why.to_owned()));
         }
-        let others_answer = (1..self.hosts.len()).contains(&silent.len());
-        done.map_err(|failure| match self.has_way_around && others_answer {
-            true => failure.then(&crate::observe::skipped_hosts::way_around(&silent)),
+        let others_answer = (1..self.hosts.len()).contains(&unreachable.len());
+        done.map_err(|failure| match self.has_workaround && others_answer {
+            true => failure.then(&crate::observe::skipped_hosts::workaround(&unreachable)),
             false => failure,
         })
     }
 
-    fn take(&self, holder: &str, time: &str) -> Result<(), Failure> {
+    fn acquire(&self, holder: &str, time: &str) -> Result<(), Failure> {
         let (state, cluster) = (Hosts::state_folder(self.plan), &self.plan.folder);
         let entry = [
             &self.id,
@@ -161,7 +166,7 @@ impl<'a> HostLock<'a> {
                 host,
                 holder,
                 &entry,
-                self.seen(host),
+                self.last_entry(host),
                 &holds(),
             ]);
             let mut answer = self.status_of(&lock);
@@ -221,7 +226,7 @@ impl<'a> HostLock<'a> {
         }
         let (state, cluster) = (Hosts::state_folder(self.plan), &self.plan.folder);
         let hosts = self.hosts.iter();
-        let hosts = hosts.map(|host| quoted(&[&format!("{host}:{}", self.seen(host))]));
+        let hosts = hosts.map(|host| quoted(&[&format!("{host}:{}", self.last_entry(host))]));
         let hosts = hosts.collect::<Vec<_>>().join(" ");
         let holder = self.holder(&format!("{ACCOUNT} (process $$)"), "$lock_time");
         let holds = holds();
@@ -237,8 +242,8 @@ lock_hosts {cluster} {state} {hosts}
         )
     }
 
-    fn seen(&self, host: &str) -> &str {
-        self.seen.get(host).map_or("any", String::as_str)
+    fn last_entry(&self, host: &str) -> &str {
+        self.last_entries.get(host).map_or("any", String::as_str)
     }
 
     fn json(&self) -> String {

@@ -3,7 +3,7 @@
 use camino::Utf8PathBuf;
 use lurus_spec::plan::automation::Values;
 
-use super::Stopped;
+use super::StepFailure;
 use crate::planner::procedure::Checkpoint;
 use crate::safety::CheckedPlan;
 use crate::step::Stage;
@@ -73,7 +73,7 @@ pub(crate) trait Operation {
         &mut self,
         _phase: usize,
         _stage: &Stage,
-        _stopped: &Stopped,
+        _stopped: &StepFailure,
         failure: Failure,
     ) -> Result<(), Failure> {
         Err(failure)
@@ -91,9 +91,9 @@ pub(crate) trait Operation {
 }
 
 /// An operation that has only advice for a failure.
-pub(super) struct Plain<'a>(pub(super) &'a str);
+pub(super) struct SimpleOperation<'a>(pub(super) &'a str);
 
-impl Operation for Plain<'_> {
+impl Operation for SimpleOperation<'_> {
     fn advise(&self, _phase: usize, failure: Failure, _is_undone: bool) -> Failure {
         failure.then(self.0)
     }

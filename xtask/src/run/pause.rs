@@ -14,10 +14,10 @@ use crate::system::remote::each;
 
 /// The shortest time between two questions while a leader is replaced, and while another member is.
 const OFTEN: Duration = Duration::from_millis(500);
-const SELDOM: Duration = Duration::from_secs(3);
+const MIN_INTERVAL: Duration = Duration::from_secs(3);
 
 /// How long a new member may take to lead after the work is done.
-const LATE: Duration = Duration::from_secs(60);
+const GRACE_PERIOD: Duration = Duration::from_secs(60);
 
 /// The longest pause of each component.
 #[derive(Debug, Default)]
@@ -58,7 +58,7 @@ pub(crate) fn watching<R>(
         return (work(), Duration::ZERO);
     };
     let leads = |line: &str| shell.ask(line).is_ok();
-    let interval = if watch.is_leader { OFTEN } else { SELDOM };
+    let interval = if watch.is_leader { OFTEN } else { MIN_INTERVAL };
     during(interval, leaders(&watch.lines, &leads), work)
 }
 
@@ -113,7 +113,7 @@ fn during<'a, R>(
                 before = now;
                 if is_over {
                     let late = late.get_or_insert_with(Instant::now);
-                    if is_led || late.elapsed() > LATE {
+                    if is_led || late.elapsed() > GRACE_PERIOD {
                         return longest;
                     }
                 }

@@ -9,7 +9,7 @@ use crate::system::status_line::StatusLine;
 use crate::system::terminal::eprint;
 
 /// More would push the finished steps off the screen.
-const MOST_LINES: usize = 12;
+const MAX_LINES: usize = 12;
 
 pub(crate) struct Progress<'a> {
     /// When the command began.
@@ -41,18 +41,18 @@ impl<'a> Progress<'a> {
         }
     }
 
-    /// `said` is the last line that the step has printed.
-    pub(crate) fn update(&self, at: usize, step: &Step, said: &str) {
-        let said = anstream::adapter::strip_str(said)
+    /// `output` is the last line that the step has printed.
+    pub(crate) fn update(&self, at: usize, step: &Step, output: &str) {
+        let output = anstream::adapter::strip_str(output)
             .to_string()
             .replace(char::is_control, " ");
-        let (label, said) = (step.label(), said.trim());
+        let (label, output) = (step.label(), output.trim());
         if self.terminal.is_some() {
-            let said = in_rows(said);
-            self.draw(at, Some(self.line(&format!("{label} … {said}"))));
+            let output = in_rows(output);
+            self.draw(at, Some(self.line(&format!("{label} … {output}"))));
         } else {
-            let separator = if said.is_empty() { "" } else { "; " };
-            eprint(&format!("{:>18}still: {label}{separator}{said}\n", ""));
+            let separator = if output.is_empty() { "" } else { "; " };
+            eprint(&format!("{:>18}still: {label}{separator}{output}\n", ""));
         }
     }
 
@@ -80,13 +80,13 @@ impl<'a> Progress<'a> {
 }
 
 /// Moves what a gate expected and got into rows of their own.
-fn in_rows(said: &str) -> String {
-    match said.split_once("; expected: ") {
+fn in_rows(output: &str) -> String {
+    match output.split_once("; expected: ") {
         Some((waiting, rest)) => {
             let rest = rest.replacen("; got: ", "\n    got: ", 1);
             format!("{waiting}\n    expected: {rest}")
         }
-        None => said.to_owned(),
+        None => output.to_owned(),
     }
 }
 
@@ -103,7 +103,7 @@ impl Screen {
         };
         let rows = self.0.values().flat_map(|text| text.lines());
         // A row that is higher than the terminal would not be shown at all.
-        let rows = rows.take(MOST_LINES).map(|row| format!("{row:.400}"));
+        let rows = rows.take(MAX_LINES).map(|row| format!("{row:.400}"));
         Vec::from_iter(rows).join("\n")
     }
 }

@@ -12,27 +12,27 @@ use fs_err as fs;
 use super::Consent;
 use super::journal::{JournalFiles, Recorder};
 use super::lock::HostLock;
-use super::operation::{Operation, Phase, Plain};
+use super::operation::{Operation, Phase, SimpleOperation};
 use super::pause::{Pauses, watching};
 use super::script::script;
-use super::stage::{Stopped, run_stage};
+use super::stage::{StepFailure, run_stage};
 use crate::planner::procedure::Abandonment;
 use crate::safety::CheckedPlan;
 use crate::step::{Stage, StepKind};
 use crate::system::interrupt;
 use crate::system::outcome::Failure;
 use crate::system::target::On;
-use crate::system::terminal::{ERROR, GOOD, HEADING, count, eprint, is_agreed, print};
+use crate::system::terminal::{ERROR, HEADING, SUCCESS, count, eprint, is_agreed, print};
 
 /// Takes the place of the shell: it gets a stage with the secrets of its phase, and returns the output.
-pub(crate) type Simulator<'a> = dyn Fn(&Stage, &[&str]) -> Result<String, Stopped> + 'a;
+pub(crate) type Simulator<'a> = dyn Fn(&Stage, &[&str]) -> Result<String, StepFailure> + 'a;
 
 pub(crate) struct Runner<'a> {
     /// It also has the shell.
     pub(crate) lock: HostLock<'a>,
     pub(crate) consent: &'a Consent,
     /// What the operator is asked: `deploy shop?` Without a question, only `--plan` shows the steps.
-    pub(crate) question: Option<String>,
+    pub(crate) prompt: Option<String>,
     /// What is printed before the seconds at the end: `rolled out`.
     pub(crate) done: Option<&'a str>,
     /// The cluster whose data it overwrites. The operator then has to type that name.
@@ -48,7 +48,7 @@ impl<'a> Runner<'a> {
         Self {
             lock,
             consent,
-            question: None,
+            prompt: None,
             done: None,
             overwrites: None,
             recorder: None,
@@ -58,7 +58,8 @@ impl<'a> Runner<'a> {
 
     /// Runs an operation of one phase. `advice` is what the operator can do if a step fails.
     pub(crate) fn run_plan(&self, plan: CheckedPlan, advice: &str) -> Result<(), Failure> {
-        self.run(&[Phase::of(plan)], &mut Plain(advice)).map(drop)
+        self.run(&[Phase::of(plan)], &mut SimpleOperation(advice))
+            .map(drop)
     }
 
     /// Returns whether the phases have run, and were not only shown.
@@ -96,7 +97,7 @@ impl<'a> Runner<'a> {
         let pauses = run.pauses.text();
         match self.done {
             Some(done) => print(&format!(
-                "{GOOD}{done}:{GOOD:#} {cluster} after {seconds} s\n{pauses}"
+                "{SUCCESS}{done}:{SUCCESS:#} {cluster} after {seconds} s\n{pauses}"
             ))?,
             None => eprint(&pauses),
         }
@@ -120,7 +121,7 @@ impl<'a> Runner<'a> {
         if let Some(file) = self.consent.script() {
             return self.write_script(file, &stages_of(phases)).map(|()| false);
         }
-        if self.question.is_none() && self.consent.plan.is_none() {
+        if self.prompt.is_none() && self.consent.plan.is_none() {
             return Ok(true);
         }
         print(&preview(self.cluster(), phases, operation))?;
@@ -128,15 +129,15 @@ impl<'a> Runner<'a> {
             && self.consent.plan.is_none()
             && !self.consent.yes
         {
-            return super::consent::ask_for_name(name, on).map(|()| true);
+            return super::consent::prompt_for_name(name, on).map(|()| true);
         }
         self.consent
-            .confirm(self.question.as_deref().unwrap_or_default())
+            .confirm(self.prompt.as_deref().unwrap_or_default())
     }
 
     /// Asks about a phase that does more harm than the operator was shown.
-    fn confirm_again(&self, shown: &CheckedPlan, now: &CheckedPlan) -> Result<(), Failure> {
-        if self.question.is_none() || is_covered(shown, now) {
+    fn reconfirm(&self, checked_plan: &CheckedPlan, now: &CheckedPlan) -> Result<(), Failure> {
+        if self.prompt.is_none() || is_covered(checked_plan, now) {
             return Ok(());
         }
         let steps = listing(self.cluster(), now.stages());
@@ -159,7 +160,7 @@ impl<'a> Runner<'a> {
         let notes: String = notes.map(|note| format!("{note}\n")).collect();
         let steps = count(stages.len(), "step");
         print(&format!(
-            "{notes}{GOOD}written:{GOOD:#} {file}, {steps}; nothing was changed\n"
+            "{notes}{SUCCESS}written:{SUCCESS:#} {file}, {steps}; nothing was changed\n"
         ))
     }
 }
@@ -177,7 +178,7 @@ impl Run<'_> {
     fn phase(&mut self, index: usize, phase: &Phase) -> Result<(), Failure> {
         let recorder = self.runner.recorder;
         if let Some(recorder) = recorder {
-            recorder.reach(phase, self.operation.values())?;
+            recorder.begin_phase(phase, self.operation.values())?;
         }
         let newer = self.operation.begin(index).or_else(|failure| {
             recorder.map_or(Ok(()), |recorder| recorder.refused(phase))?;
@@ -185,7 +186,7 @@ impl Run<'_> {
         })?;
         let plan = newer.as_ref().unwrap_or(&phase.plan);
         if !self.operation.shows_removals() || !plan.outages().is_subset(phase.plan.outages()) {
-            self.runner.confirm_again(&phase.plan, plan)?;
+            self.runner.reconfirm(&phase.plan, plan)?;
         }
         let secrets = self.operation.secrets(index);
         let secrets = Vec::from_iter(secrets.iter().map(String::as_str));
@@ -200,7 +201,7 @@ impl Run<'_> {
                 }
                 Err(stopped) => stopped,
             };
-            let failure = Failure::Machine(format!("stopped at step {number}, {}", stopped.why));
+            let failure = Failure::Machine(format!("stopped at step {number}, {}", stopped.reason));
             if let Err(failure) = self.operation.failed(index, stage, &stopped, failure) {
                 let is_undecided = stage.is_read_only() && stopped.is_unknown;
                 if !stage.undo.is_empty() && !is_undecided && !interrupt::is_requested() {
@@ -218,8 +219,8 @@ impl Run<'_> {
     fn undo(&mut self, phase: &Phase, stage: &Stage, secrets: &[&str]) {
         match self.stage(phase, "undo", &Stage::of(stage.undo.clone()), secrets) {
             Ok(_) => self.is_undone = true,
-            Err(Stopped { why, .. }) => eprint(&format!(
-                "{ERROR}not undone:{ERROR:#} stopped at step undo, {why}\n"
+            Err(StepFailure { reason, .. }) => eprint(&format!(
+                "{ERROR}not undone:{ERROR:#} stopped at step undo, {reason}\n"
             )),
         }
     }
@@ -230,7 +231,7 @@ impl Run<'_> {
         number: &str,
         stage: &Stage,
         secrets: &[&str],
-    ) -> Result<String, Stopped> {
+    ) -> Result<String, StepFailure> {
         if let Some(simulator) = self.runner.simulator {
             return simulator(stage, secrets);
         }
@@ -246,14 +247,15 @@ impl Run<'_> {
 }
 
 /// Whether a plan has no outage, removal or migration beyond those of the one that was shown.
-fn is_covered(shown: &CheckedPlan, now: &CheckedPlan) -> bool {
+fn is_covered(checked_plan: &CheckedPlan, now: &CheckedPlan) -> bool {
     let lasting = |plan: &CheckedPlan| {
         let steps = plan.stages().iter().flat_map(|stage| &stage.steps);
         let steps = steps
             .filter(|step| matches!(step.action.kind(), StepKind::Removal | StepKind::Migration));
         BTreeSet::from_iter(steps.map(|step| step.action.id()))
     };
-    now.outages().is_subset(shown.outages()) && lasting(now).is_subset(&lasting(shown))
+    now.outages().is_subset(checked_plan.outages())
+        && lasting(now).is_subset(&lasting(checked_plan))
 }
 
 fn stages_of(phases: &[Phase]) -> Vec<Stage> {

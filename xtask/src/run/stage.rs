@@ -22,17 +22,17 @@ const HEARTBEAT: Duration = Duration::from_secs(10);
 const QUOTED_LINES: usize = 36;
 
 /// Why a step has not succeeded.
-pub(crate) struct Stopped {
+pub(crate) struct StepFailure {
     /// The line, and the end of what it printed.
-    pub(crate) why: String,
+    pub(crate) reason: String,
     /// Whether it got no answer, so that it may have had its effect or not.
     pub(crate) is_unknown: bool,
 }
 
-impl From<std::io::Error> for Stopped {
+impl From<std::io::Error> for StepFailure {
     fn from(error: std::io::Error) -> Self {
         Self {
-            why: format!("cannot run a shell: {error}"),
+            reason: format!("cannot run a shell: {error}"),
             is_unknown: true,
         }
     }
@@ -47,7 +47,7 @@ pub(super) fn run_stage(
     number: &str,
     stage: &Stage,
     secrets: &[&str],
-) -> Result<String, Stopped> {
+) -> Result<String, StepFailure> {
     if let [step] = &stage.steps[..]
         && matches!(
             step.action,
@@ -85,36 +85,36 @@ pub(super) fn run_stage(
         .iter()
         .filter(|(_, own)| !(own.is_unknown && interrupt::is_requested()))
     {
-        let why = stopped.why.trim_end().replace('\n', "\n  ");
+        let why = stopped.reason.trim_end().replace('\n', "\n  ");
         eprint(&format!("{ERROR}failed:{ERROR:#} {label}\n  {why}\n"));
         eprint(&shell.advisor.for_output(&why));
     }
     let Some((label, first)) = failures.first() else {
         return Ok(printed);
     };
-    let last = last_line(&first.why).unwrap_or("it printed nothing");
+    let last = last_line(&first.reason).unwrap_or("it printed nothing");
     let is_unknown = failures.iter().all(|(_, own)| own.is_unknown);
-    Err(Stopped {
-        why: format!("{label}: {last}"),
+    Err(StepFailure {
+        reason: format!("{label}: {last}"),
         is_unknown,
     })
 }
 
 impl Shell<'_> {
     /// Does one step whose output is meant for the operator, and returns that.
-    fn hear(&self, start: Instant, number: &str, step: &Step) -> Result<String, Stopped> {
+    fn hear(&self, start: Instant, number: &str, step: &Step) -> Result<String, StepFailure> {
         let progress = Progress::new(start, number);
         progress.begin(0, step);
         let result = self.run(0, step, &[], &progress, usize::MAX);
         progress.end(0, step, result.is_ok());
         result.map_err(|stopped| {
             let mut lines = step.lines.iter();
-            let said = lines.find_map(|line| stopped.why.strip_prefix(&echo(line)));
-            let why = said
+            let said = lines.find_map(|line| stopped.reason.strip_prefix(&echo(line)));
+            let reason = said
                 .filter(|said| !said.trim().is_empty())
-                .unwrap_or(&stopped.why)
+                .unwrap_or(&stopped.reason)
                 .to_owned();
-            Stopped { why, ..stopped }
+            StepFailure { reason, ..stopped }
         })
     }
 
@@ -126,13 +126,13 @@ impl Shell<'_> {
         secrets: &[&str],
         progress: &Progress<'_>,
         quoted_lines: usize,
-    ) -> Result<String, Stopped> {
+    ) -> Result<String, StepFailure> {
         let mut said = String::new();
         let (start, mut told) = (Instant::now(), Instant::now());
         for (at, line) in (1..).zip(&step.lines) {
             if interrupt::is_requested() {
-                return Err(Stopped {
-                    why: "interrupted".to_owned(),
+                return Err(StepFailure {
+                    reason: "interrupted".to_owned(),
                     is_unknown: true,
                 });
             }
@@ -196,8 +196,8 @@ impl Shell<'_> {
                 Some(255) if last(1)?.is_empty() => "the connection was lost".to_owned(),
                 Some(_) | None => String::new(),
             };
-            return Err(Stopped {
-                why: format!("{}{}\n{ending}", echo(line), last(quoted_lines)?),
+            return Err(StepFailure {
+                reason: format!("{}{}\n{ending}", echo(line), last(quoted_lines)?),
                 is_unknown: is_unknown(code),
             });
         }
@@ -314,7 +314,7 @@ mod tests {
         let line = format!("serves 0 shop '' web-1 answer 'false {}'", "x".repeat(200));
         let progress = Progress::new(Instant::now(), "1/1");
         let stopped = shell.run(0, &step("a", &[&line]), &[], &progress, QUOTED_LINES);
-        let why = stopped.err().unwrap().why;
+        let why = stopped.err().unwrap().reason;
         assert!(
             why.contains("web-1:\nKeyError: MAIL") && !why.contains("xx"),
             "{why}"
@@ -368,7 +368,7 @@ mod tests {
                 deadline,
                 ..step("a", &[line, "echo b >>done"])
             }
-            .alone()];
+            .into_stage()];
             for is_script in [false, true] {
                 let folder = tempfile::tempdir().unwrap();
                 let mut shell = shell(Utf8Path::from_path(folder.path()).unwrap());

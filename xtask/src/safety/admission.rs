@@ -25,7 +25,7 @@ pub(crate) struct Admission<'a> {
     pub(crate) record: &'a Record,
     pub(crate) images: &'a SavedImages,
     pub(crate) secrets: &'a LocalSecrets,
-    pub(crate) without: &'a [String],
+    pub(crate) down_hosts: &'a [String],
     pub(crate) waivers: Waivers,
     pub(crate) starts_empty: bool,
     /// The stores whose member lists are known, each with the members that join it.
@@ -35,17 +35,17 @@ pub(crate) struct Admission<'a> {
 }
 
 /// Fails with the names of all hosts that are silent, and not left out.
-pub(crate) fn must_answer(observed: &Observed, without: &[String]) -> Result<(), Failure> {
+pub(crate) fn ensure_responsive(observed: &Observed, without: &[String]) -> Result<(), Failure> {
     let others_run = observed
         .hosts
         .values()
         .any(|facts| !facts.containers.is_empty());
-    let silent = observed
-        .silent
+    let unreachable = observed
+        .unreachable
         .iter()
         .filter(|(name, _)| !without.contains(name));
-    let silent = silent.map(|(name, why)| {
-        let way = if why.contains("Could not resolve") {
+    let unreachable = unreachable.map(|(name, why)| {
+        let advice = if why.contains("Could not resolve") {
             format!(
                 "write `ssh_address` under [hosts.{name}] in spec/, or name it in ~/.ssh/config"
             )
@@ -56,9 +56,9 @@ pub(crate) fn must_answer(observed: &Observed, without: &[String]) -> Result<(),
         } else {
             format!("see `ssh {name} true`")
         };
-        format!("{name} does not answer: {why}; {way}")
+        format!("{name} does not answer: {why}; {advice}")
     });
-    refuse(silent.collect())?;
+    refuse(unreachable.collect())?;
     if observed.hosts.is_empty() && !without.is_empty() {
         return Err(Failure::Usage(
             "`--without` leaves no host to roll out to".to_owned(),
@@ -68,17 +68,17 @@ pub(crate) fn must_answer(observed: &Observed, without: &[String]) -> Result<(),
 }
 
 /// Refuses a change of hosts that have not answered. Each comes with the reason.
-pub(crate) fn must_reach<'h>(
-    silent: impl Iterator<Item = &'h (String, String)>,
+pub(crate) fn ensure_reachable<'h>(
+    unreachable: impl Iterator<Item = &'h (String, String)>,
 ) -> Result<(), Failure> {
-    let sentences = silent.map(|(host, why)| format!("{host} does not answer: {why}"));
+    let sentences = unreachable.map(|(host, why)| format!("{host} does not answer: {why}"));
     refuse(sentences.collect())
 }
 
 /// The state of each member, unless Docker or Kubernetes has not answered.
-pub(crate) fn must_know(states: &Result<States, Vec<String>>) -> Result<&States, Failure> {
+pub(crate) fn ensure_known(states: &Result<States, Vec<String>>) -> Result<&States, Failure> {
     let states = states.as_ref();
-    states.map_err(|silent| Failure::Machine(silent.join("\n")))
+    states.map_err(|unreachable| Failure::Machine(unreachable.join("\n")))
 }
 
 /// Refuses steps that only a person can take. Returns the notes on those that are waived.
@@ -91,7 +91,7 @@ pub(crate) fn manual_steps<'s>(
     waivers.decide(facts.map(|fact| Refusal::new(Risk::ManualStep, fact, advice)))
 }
 
-pub(crate) fn must_keep_addresses(plan: &Plan, readdressed: &[String]) -> Result<(), Failure> {
+pub(crate) fn ensure_same_addresses(plan: &Plan, readdressed: &[String]) -> Result<(), Failure> {
     if readdressed.is_empty() {
         return Ok(());
     }
@@ -109,8 +109,8 @@ impl Admission<'_> {
         observed: &Observed,
         with_members: bool,
     ) -> Result<Vec<String>, Failure> {
-        must_answer(observed, self.without)?;
-        self.must_be_free(On::Hosts, observed)?;
+        ensure_responsive(observed, self.down_hosts)?;
+        self.ensure_no_holds(On::Hosts, observed)?;
         if with_members {
             self.check_members(observed)?;
         }
@@ -123,7 +123,7 @@ impl Admission<'_> {
     }
 
     /// It comes first: members that a hold keeps stopped would pass for a lost quorum, whose recovery discards them.
-    pub(crate) fn must_be_free(&self, on: On, observed: &Observed) -> Result<(), Failure> {
+    pub(crate) fn ensure_no_holds(&self, on: On, observed: &Observed) -> Result<(), Failure> {
         let held = may_deploy(self.plan, on, observed);
         self.waivers.decide(held).map(drop)
     }
@@ -139,14 +139,14 @@ impl Admission<'_> {
             plan,
             observed,
             &departures,
-            self.without,
+            self.down_hosts,
         ))
     }
 
     /// If no host stays, only the former ones can show that this clone is behind. They are about to lose their secrets.
     fn former_host_problems(&self, observed: &Observed) -> Vec<String> {
         let (cluster, mut found) = (&self.plan.folder, Vec::new());
-        for host in &observed.former {
+        for host in &observed.former_hosts {
             let (name, Ok(facts)) = (host.name(), &host.facts) else {
                 continue;
             };
@@ -190,14 +190,19 @@ impl Admission<'_> {
             {
                 waivable.extend(self.broken_members(observed, host, facts, new));
             }
-            if !facts.has_missed_rotation && secrets.has_other_authority(facts) {
+            if !facts.has_missed_rotation && secrets.has_other_ca(facts) {
                 found.push(format!(
                     "{host} trusts another CA than this clone has: run `git pull`; \
                      if the secrets are not sealed, `cargo xtask secrets fetch {cluster}` \
                      gets the certificates of the hosts"
                 ));
             }
-            found.extend(hosts::processor(self.plan, host, facts, self.images));
+            found.extend(hosts::architecture_mismatch(
+                self.plan,
+                host,
+                facts,
+                self.images,
+            ));
         }
         let holders =
             BTreeSet::from_iter(observed.hosts.values().filter_map(HostFacts::lock_holder));

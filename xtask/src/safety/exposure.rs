@@ -5,14 +5,14 @@ use std::collections::BTreeMap;
 use lurus_spec::model::public::is_public;
 use lurus_spec::plan::Plan;
 
-use crate::observe::external_probe::entrances;
+use crate::observe::external_probe::edge_instances;
 use crate::observe::facts::HostFacts;
 use crate::safety::{Refusal, Risk};
 
 /// The addresses on which an edge would listen, and that its host lacks.
 pub(crate) fn missing(plan: &Plan, hosts: &BTreeMap<String, HostFacts>) -> Vec<Refusal> {
     let mut found = Vec::new();
-    for entrance in entrances(plan) {
+    for entrance in edge_instances(plan) {
         let host = &entrance.member.host;
         let Some(real @ [_, ..]) = hosts
             .get(host.as_str())
@@ -47,7 +47,7 @@ pub(crate) fn missing(plan: &Plan, hosts: &BTreeMap<String, HostFacts>) -> Vec<R
 
 /// The edges for everybody that do not listen on the public address of their host.
 pub(crate) fn unserved(plan: &Plan, hosts: &BTreeMap<String, HostFacts>) -> Vec<String> {
-    let open = entrances(plan)
+    let open = edge_instances(plan)
         .into_iter()
         .filter(|entrance| entrance.is_open);
     let warnings = open.filter_map(|entrance| {
@@ -60,7 +60,7 @@ pub(crate) fn unserved(plan: &Plan, hosts: &BTreeMap<String, HostFacts>) -> Vec<
         // IPv4 sorts first. Nearly every server has IPv6 too, and a site need not use it.
         let ip = real.iter().filter(|ip| is_public(**ip)).min()?;
         let key = if ip.is_ipv4() { "public" } else { "public_ipv6" };
-        let is_served = served.iter().any(|own| own.is_ipv4() || ip.is_ipv6());
+        let is_served = served.iter().any(|item| item.is_ipv4() || ip.is_ipv6());
         (!is_served).then(|| format!(
             "{host} has the public address {ip}, on which its edge does not listen: if users are to come that way, write `{key} = \"{ip}\"` under [hosts.{host}] in spec/"
         ))
@@ -72,7 +72,7 @@ pub(crate) fn unserved(plan: &Plan, hosts: &BTreeMap<String, HostFacts>) -> Vec<
 pub(crate) fn passwords(hosts: &BTreeMap<String, HostFacts>) -> Option<String> {
     let open = hosts
         .iter()
-        .filter(|(_, facts)| facts.exposure.takes_passwords);
+        .filter(|(_, facts)| facts.exposure.allows_passwords);
     let names = Vec::from_iter(open.map(|(name, _)| name.as_str())).join(", ");
     (!names.is_empty()).then(|| format!(
         "sshd accepts passwords on {names}: once everybody has a key, write the lines `PasswordAuthentication no` and `KbdInteractiveAuthentication no` into /etc/ssh/sshd_config.d/00-keys.conf there, and run `sudo systemctl reload ssh`"
@@ -88,7 +88,7 @@ mod tests {
     use crate::observe::facts::Exposure;
 
     /// What is said about node-1 with this `public` and `public_nat`, and these real addresses.
-    fn said(public: Option<&str>, nat: Option<&str>, real: &str) -> String {
+    fn findings(public: Option<&str>, nat: Option<&str>, real: &str) -> String {
         let mut plan = TEMPLATE.compiled[0].plans["hosts"].clone();
         let mut host = plan.inventory.hosts()[0].clone();
         if let Some(ip) = public {
@@ -124,8 +124,11 @@ mod tests {
             (own, None, private, "`public_nat = \"203.0.113.7\"`"),
             (None, None, "2001:db8::7", "`public_ipv6 = \"2001:db8::7\"`"),
         ] {
-            let said = said(public, nat, real);
-            assert!(said.contains(advice), "{public:?} {nat:?} {real}: {said}");
+            let message = findings(public, nat, real);
+            assert!(
+                message.contains(advice),
+                "{public:?} {nat:?} {real}: {message}"
+            );
         }
         for (public, nat, real) in [
             (own, None, both),
@@ -133,13 +136,13 @@ mod tests {
             (None, None, private),
             (own, None, ""),
         ] {
-            assert_eq!(said(public, nat, real), "");
+            assert_eq!(findings(public, nat, real), "");
         }
     }
 
     #[test]
     fn a_password_as_the_second_factor_is_no_finding() {
-        let takes = |sshd| Exposure::read("", sshd).takes_passwords;
+        let takes = |sshd| Exposure::read("", sshd).allows_passwords;
         assert!(takes(
             "passwordauthentication yes\nauthenticationmethods any"
         ));

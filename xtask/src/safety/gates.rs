@@ -10,21 +10,21 @@ use lurus_spec::literal::Name;
 use super::rules::{Interruption, Rules};
 use super::state::is_store;
 use super::{Exception, Risk, State, Waivers};
-use crate::backend::checks::{When, health_check};
-use crate::backend::host::awaits;
+use crate::backend::checks::{CheckTiming, health_check};
+use crate::backend::host::wait_until_empty;
 use crate::observe::alerts::Alerts;
 use crate::observe::skipped_hosts::can_be_checked;
-use crate::step::{Action, Does, Reason, Stage, Step};
+use crate::step::{Action, EffectKind, Reason, Stage, Step};
 use crate::system::target::On;
 
 /// The stage that waits until a component is healthy, for a planner. The checker drops it if there is nothing to ask.
 pub(crate) fn healthy(component: &Name) -> Stage {
-    Stage::alone(Action::Healthy(component.to_string()), Vec::new())
+    Stage::single_step(Action::Healthy(component.to_string()), Vec::new())
 }
 
 /// The same for the whole cluster.
 pub(crate) fn all_healthy() -> Stage {
-    Stage::alone(Action::AllHealthy, Vec::new())
+    Stage::single_step(Action::AllHealthy, Vec::new())
 }
 
 /// Follows a plan from stage to stage.
@@ -41,7 +41,11 @@ pub(super) struct Gates<'a> {
 
 impl<'a> Gates<'a> {
     pub(super) fn new(rules: &'a Rules<'a>, state: &State, waivers: Waivers) -> Self {
-        let components = rules.plan.order.iter().map(|turn| &turn.component);
+        let components = rules
+            .plan
+            .order
+            .iter()
+            .map(|start_step| &start_step.component);
         let waived = components.filter_map(|component| {
             let note = waiver_of_restart(rules, state, waivers, component)?;
             Some((component, note))
@@ -58,8 +62,8 @@ impl<'a> Gates<'a> {
     /// The check before the first host is taken out. It cannot pass if that one is out already.
     pub(super) fn first(&self, state: &State, notes: &mut Vec<String>) -> Option<Stage> {
         notes.extend(self.waived.iter().map(|(_, note)| note.clone()));
-        let taken = self.rules.hosts_taken_out();
-        let is_out = |host: &&str| state.holds.out.contains_key(*host);
+        let taken = self.rules.drained_hosts();
+        let is_out = |host: &&str| state.holds.out_of_service.contains_key(*host);
         if taken.is_empty() || taken.iter().any(is_out) {
             return None;
         }
@@ -98,7 +102,7 @@ impl<'a> Gates<'a> {
         if plan
             .order
             .iter()
-            .any(|turn| turn.watches && turn.component == *component)
+            .any(|start_step| start_step.watches && start_step.component == *component)
             && !is_requested
         {
             let is_rotation = matches!(first.reason, Reason::Secrets | Reason::Certificates);
@@ -133,8 +137,11 @@ impl<'a> Gates<'a> {
                 || stops.iter().any(is_stuck)
         };
         let members = self.rules.plan.members();
-        let own = members.filter(|(group, _)| group.component == *component);
-        if let Some(cause) = own.map(|(_, one)| one.name.as_str()).find(is_cause) {
+        let component_members = members.filter(|(group, _)| group.component == *component);
+        if let Some(cause) = component_members
+            .map(|(_, one)| one.name.as_str())
+            .find(is_cause)
+        {
             let fact = format!("{skipped}, because {cause} may need it");
             return Waivers::from(Exception::Repair).note(Risk::SkippedCheck, &fact);
         }
@@ -170,15 +177,17 @@ impl<'a> Gates<'a> {
                     continue;
                 };
                 self.passed.remove(&group.component);
-                if effect.does != Does::Start {
+                if effect.kind != EffectKind::Start {
                     continue;
                 }
                 state.problems.remove(&effect.to.member);
                 state.suspects.remove(&effect.to.member);
                 state.missing.remove(&effect.to.member);
                 // No other replica may stop while one is still cloning or catching up.
-                let own = state.groups.get(&effect.group);
-                let is_replica = own.is_some_and(|own| own.can_switch_over && own.is_replicated);
+                let group_state = state.groups.get(&effect.group);
+                let is_replica = group_state.is_some_and(|group_state| {
+                    group_state.can_switch_over && group_state.is_replicated
+                });
                 if is_replica && is_store(group) || matches!(step.action, Action::Resume(_)) {
                     self.recovering.insert(&group.component);
                 }
@@ -195,21 +204,26 @@ impl<'a> Gates<'a> {
         let Action::Healthy(name) = action else {
             return None;
         };
-        let mut components = self.rules.plan.order.iter().map(|turn| &turn.component);
+        let mut components = self
+            .rules
+            .plan
+            .order
+            .iter()
+            .map(|start_step| &start_step.component);
         components.find(|component| component.as_str() == name)
     }
 
     /// The lines of a component's own check; none if it is waived, or cannot pass. At the last one, nothing is pending any more.
     fn check(&self, state: &State, component: &Name, is_last: bool) -> Vec<String> {
         let Rules { plan, on, .. } = *self.rules;
-        let own = plan
+        let members = plan
             .members()
             .filter(|(group, _)| group.component == *component);
-        let hosts = own.map(|(_, member)| member.host.to_string());
+        let hosts = members.map(|(_, member)| member.host.to_string());
         let mut absent = Vec::from_iter(hosts.filter(|host| state.absence(on, host).is_some()));
-        absent.extend(state.left_out.iter().cloned());
+        absent.extend(state.skipped_hosts.iter().cloned());
         let name = component.as_str();
-        let is_waived = self.waived.iter().any(|(own, _)| *own == component);
+        let is_waived = self.waived.iter().any(|(members, _)| *members == component);
         if is_waived || state.failing.contains(name) || !can_be_checked(plan, &absent, component) {
             return Vec::new();
         }
@@ -217,7 +231,7 @@ impl<'a> Gates<'a> {
         let mut steps = self.rules.stages.iter().flat_map(|stage| &stage.steps);
         let is_unsettled = state.unsettled.contains(name)
             || steps.any(|step| step.action == configure && !step.is_empty());
-        let when = When {
+        let when = CheckTiming {
             older_members: !is_last && state.older.contains(name),
             settings_pending: state.leaves_settings || !is_last && is_unsettled,
         };
@@ -233,13 +247,19 @@ impl<'a> Gates<'a> {
 
     fn all(&self, state: &State) -> Step {
         let Rules { plan, on, .. } = *self.rules;
-        let turns = plan.order.iter();
-        let checks =
-            turns.flat_map(|turn| health_check(on.target(), plan, &turn.component, When::SETTLED));
+        let start_steps = plan.order.iter();
+        let checks = start_steps.flat_map(|start_step| {
+            health_check(
+                on.target(),
+                plan,
+                &start_step.component,
+                CheckTiming::SETTLED,
+            )
+        });
         // Alerts about the host that was out take a few minutes to resolve.
         let alerts = state.alerts.iter();
-        let alerts =
-            alerts.map(|alerts| awaits("new alerts to resolve", 600, &alerts.no_new_alerts()));
+        let alerts = alerts
+            .map(|alerts| wait_until_empty("new alerts to resolve", 600, &alerts.no_new_alerts()));
         Step::new(Action::AllHealthy, checks.chain(alerts).collect())
     }
 }
@@ -265,8 +285,8 @@ fn waiver_of_restart(
     let skipped = format!("{component} is not checked");
     waivers.note(Risk::SkippedCheck, &skipped).or_else(|| {
         let members = rules.plan.members();
-        let mut own = members.filter(|(group, _)| group.component == *component);
-        let problem = own.find_map(|(_, one)| state.problems.get(one.name.as_str()));
+        let mut component_members = members.filter(|(group, _)| group.component == *component);
+        let problem = component_members.find_map(|(_, one)| state.problems.get(one.name.as_str()));
         let problem = problem.filter(|_| groups.iter().all(|group| group.volumes.is_empty()))?;
         let fact = format!("{skipped}, because {problem}");
         Waivers::from(Exception::Repair).note(Risk::SkippedCheck, &fact)

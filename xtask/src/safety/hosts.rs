@@ -13,9 +13,9 @@ use crate::safety::{Refusal, Risk};
 use crate::system::images::SavedImages;
 
 /// More seconds than these between two clocks are no measuring error, and certificates and elections depend on them.
-const OFF: i64 = 30;
+const MAX_CLOCK_SKEW: i64 = 30;
 /// Less room than this, in MiB, is not enough for a new image.
-const ROOM: u64 = 2048;
+const MIN_FREE_MIB: u64 = 2048;
 
 /// What speaks against a change of this host. `others` are the secrets of which it has unknown values.
 pub(crate) fn problems(plan: &Plan, host: &str, facts: &HostFacts, others: &[&str]) -> Vec<String> {
@@ -43,15 +43,15 @@ pub(crate) fn problems(plan: &Plan, host: &str, facts: &HostFacts, others: &[&st
             planned.join(", ")
         ));
     }
-    if facts.ahead.abs() > OFF {
-        let way = if facts.ahead > 0 {
+    if facts.clock_skew.abs() > MAX_CLOCK_SKEW {
+        let direction = if facts.clock_skew > 0 {
             "ahead of"
         } else {
             "behind"
         };
         problems.push(format!(
-            "the clock of {host} is {} s {way} the one of this machine: `ssh {host} sudo timedatectl set-ntp true`",
-            facts.ahead.abs()
+            "the clock of {host} is {} s {direction} the one of this machine: `ssh {host} sudo timedatectl set-ntp true`",
+            facts.clock_skew.abs()
         ));
     }
     let project = plan.identity().project();
@@ -62,10 +62,13 @@ pub(crate) fn problems(plan: &Plan, host: &str, facts: &HostFacts, others: &[&st
             facts.project
         ));
     }
-    if facts.room.is_some_and(|room| room < ROOM) {
+    if facts
+        .free_disk_mib
+        .is_some_and(|free_space| free_space < MIN_FREE_MIB)
+    {
         problems.push(format!(
-            "{host} has {} MiB left for images and containers, and needs {ROOM}: `ssh {host} sudo docker system df` shows what uses the space",
-            facts.room.unwrap_or_default()
+            "{host} has {} MiB left for images and containers, and needs {MIN_FREE_MIB}: `ssh {host} sudo docker system df` shows what uses the space",
+            facts.free_disk_mib.unwrap_or_default()
         ));
     }
     if !others.is_empty() {
@@ -79,7 +82,7 @@ pub(crate) fn problems(plan: &Plan, host: &str, facts: &HostFacts, others: &[&st
 }
 
 /// Why a host cannot run the saved images.
-pub(crate) fn processor(
+pub(crate) fn architecture_mismatch(
     plan: &Plan,
     host: &str,
     facts: &HostFacts,
@@ -176,8 +179,8 @@ mod tests {
         let plan = &compiled.plans[Hosts.name()];
         let mut facts = HostFacts {
             addresses: vec!["10.0.1.11".to_owned()],
-            has_engine: true,
-            room: Some(ROOM),
+            has_docker: true,
+            free_disk_mib: Some(MIN_FREE_MIB),
             secrets: [("A".to_owned(), digest(b"A=1"))].into(),
             ..HostFacts::default()
         };
@@ -205,12 +208,12 @@ mod tests {
             |facts| facts.sudo = "a password is required".to_owned(),
             &["sudo -n true"],
         );
-        check(|facts| facts.ahead = -300, &["300 s behind"]);
+        check(|facts| facts.clock_skew = -300, &["300 s behind"]);
         check(
             |facts| facts.project = "lurus-other".to_owned(),
             &["another cluster, lurus-other"],
         );
-        check(|facts| facts.room = Some(100), &["100 MiB left"]);
+        check(|facts| facts.free_disk_mib = Some(100), &["100 MiB left"]);
         let old = digest(b"A=2");
         check(
             |facts| drop(facts.secrets.insert("A".to_owned(), old.clone())),
@@ -254,7 +257,7 @@ mod tests {
             let files = architectures
                 .iter()
                 .map(|name| crate::system::images::file_name(&image, "1f", name).into());
-            processor(plan, "node-1", &facts, &SavedImages::of(files))
+            architecture_mismatch(plan, "node-1", &facts, &SavedImages::of(files))
         };
         assert!(
             found(&["arm64"])

@@ -47,7 +47,7 @@ pub(crate) fn of_nodes(
 }
 
 /// The nodes that are down, and neither described nor `leaving`.
-pub(crate) fn of_strangers(
+pub(crate) fn unknown_nodes(
     hosts: &BTreeMap<String, HostFacts>,
     cluster: &Cluster,
     leaving: &[String],
@@ -143,7 +143,7 @@ pub(crate) fn dangers(compiled: &Compiled, plan: &Plan, survey: &Survey) -> Vec<
 /// The stores that are not described. Applying manifests would leave them running.
 pub(crate) fn of_data(plan: &Plan, survey: &Survey) -> Vec<String> {
     let mut found = BTreeSet::new();
-    for set in &survey.there {
+    for set in &survey.live_objects {
         let name = set["metadata"]["name"].as_str().unwrap_or_default();
         let mut groups = plan.workloads.iter();
         if set["spec"]["volumeClaimTemplates"][0].is_object()

@@ -34,7 +34,7 @@ impl<'a> Admission<'a> {
                     "{} would start empty, although it has been deployed before: \
                      bring back a host with its data, or {}",
                     group.component,
-                    self.way_out(group, observed)
+                    self.recovery_advice(group, observed)
                 ));
             }
         }
@@ -91,7 +91,7 @@ impl<'a> Admission<'a> {
             })
     }
 
-    fn way_out(&self, group: &Workload, observed: &Observed) -> String {
+    fn recovery_advice(&self, group: &Workload, observed: &Observed) -> String {
         let (cluster, store) = (&self.plan.folder, group.component.as_str());
         if !self.has_backups(group) {
             "add `--start-empty`; it has no backups".to_owned()

@@ -141,8 +141,11 @@ pub(super) fn immovable(
                 .map(|why| format!("{} cannot move to {}: {why}", new.name, new.host)),
         );
         if !without.contains(host) {
-            let mut former = observed.former.iter().filter(|one| one.name() == host);
-            let why = former
+            let mut previous = observed
+                .former_hosts
+                .iter()
+                .filter(|one| one.name() == host);
+            let why = previous
                 .find_map(|one| one.facts.as_ref().err())
                 .cloned()
                 .unwrap_or_default();
@@ -167,7 +170,7 @@ pub(super) fn immovable(
 }
 
 /// Refuses a move that stops all instances of a service, or all edges, before their successors start. Returns the notes on what is waived.
-pub(crate) fn must_keep_serving(
+pub(crate) fn ensure_serving(
     plan: &Plan,
     observed: &Observed,
     departures: &Departures<'_>,
@@ -181,10 +184,10 @@ pub(crate) fn must_keep_serving(
     let served = groups.filter(|group| is_served(group) && !is_store(group));
     waivers.decide(served.filter_map(|group| {
         let running = |departures: &[Departure<'_>]| {
-            let own = departures
+            let group_departures = departures
                 .iter()
                 .filter(|one| one.workload.name == group.name);
-            own.filter(|one| one.is_running).count()
+            group_departures.filter(|one| one.is_running).count()
         };
         let is_down = running(&all) > 1
             && running(&all) == running(&departures.early)

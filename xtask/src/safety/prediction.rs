@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::Serialize;
 
 use super::{CheckedPlan, replay};
-use crate::step::{Does, Effect};
+use crate::step::{Effect, EffectKind};
 
 /// The groups that the checker follows, after a stage. Members are named as in `pg-1 on node-1`.
 #[derive(Debug, Default, Serialize)]
@@ -26,19 +26,19 @@ impl CheckedPlan {
     pub(crate) fn prediction(&self, number: usize) -> Prediction {
         let (mut cluster, mut predicted) = (self.before.clone(), Prediction::default());
         replay(&mut cluster, &[], &self.stages()[..number]);
-        for Effect { group, to, does } in self.stages()[number - 1].effects() {
-            if does == Does::Stop && cluster.contains_key(&group) {
+        for Effect { group, to, kind } in self.stages()[number - 1].effects() {
+            if kind == EffectKind::Stop && cluster.contains_key(&group) {
                 predicted.running.insert(to.to_string(), false);
                 predicted.stops.insert(to.to_string());
-            } else if does == Does::Start {
+            } else if kind == EffectKind::Start {
                 predicted.starts.insert(to.to_string());
             }
         }
         for (name, group) in &cluster {
             let running = group.running.iter().map(|one| (one.to_string(), true));
             predicted.running.extend(running);
-            let former = self.before[name].primaries.difference(&group.primaries);
-            let demoted = former.filter(|one| {
+            let previous = self.before[name].primaries.difference(&group.primaries);
+            let demoted = previous.filter(|one| {
                 let mut peers = group.peers(one).into_iter();
                 !group.preferred.contains(&one.member)
                     && peers.any(|peer| group.primaries.contains(&peer))

@@ -41,7 +41,7 @@ pub(crate) fn name_waiver(refusal: Failure) -> Failure {
 }
 
 /// Refuses to start replicas empty while their store has no known primary. Each comes with the host that it leaves.
-pub(crate) fn must_vouch<'m>(
+pub(crate) fn ensure_primary_known<'m>(
     plan: &Plan,
     leaders: &BTreeSet<String>,
     moving: impl Iterator<Item = (&'m Workload, &'m Member, &'m str)>,
@@ -60,7 +60,7 @@ pub(crate) fn must_vouch<'m>(
 }
 
 /// Refuses to leave a replica as the `last` member of its store.
-pub(crate) fn must_stay<'m>(
+pub(crate) fn ensure_primary_stays<'m>(
     plan: &Plan,
     leaders: &BTreeSet<String>,
     last: impl Iterator<Item = (&'m Workload, &'m Member)>,

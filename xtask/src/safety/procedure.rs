@@ -5,7 +5,7 @@ use lurus_spec::plan::Plan;
 use crate::observe::journal::{Journal, Journals};
 use crate::system::outcome::{Failure, refuse};
 
-pub(crate) fn must_be_unlocked(plan: &Plan, journals: &Journals) -> Result<(), Failure> {
+pub(crate) fn ensure_unlocked(plan: &Plan, journals: &Journals) -> Result<(), Failure> {
     let cluster = &plan.folder;
     refuse(Vec::from_iter(journals.holder.iter().map(|holder| {
         format!(
@@ -15,7 +15,7 @@ pub(crate) fn must_be_unlocked(plan: &Plan, journals: &Journals) -> Result<(), F
     })))
 }
 
-pub(crate) fn left_out_must_be_down(
+pub(crate) fn ensure_skipped_are_down(
     journals: &Journals,
     left_out: &[String],
 ) -> Result<(), Failure> {
@@ -29,7 +29,7 @@ pub(crate) fn left_out_must_be_down(
 }
 
 /// Refuses to resume a run unless the command continues it, and this checkout has its steps.
-pub(crate) fn must_continue(
+pub(crate) fn ensure_resumable(
     unfinished: &Journal,
     is_same_run: bool,
     has_its_steps: bool,
@@ -47,11 +47,11 @@ pub(crate) fn must_continue(
 
 /// The guard of an abandoned restore is lifted only `anyway`.
 pub(crate) fn may_lift(abandoned: &Journal, anyway: bool) -> Result<(), Failure> {
-    refuse(Vec::from_iter((!anyway).then(|| abandoned.aftermath())))
+    refuse(Vec::from_iter((!anyway).then(|| abandoned.consequences())))
 }
 
 /// Refuses steps on these hosts, each of which has a sentence about its absence.
-pub(crate) fn must_reach(absent: &[(String, String)], advice: &str) -> Result<(), Failure> {
+pub(crate) fn ensure_reachable(absent: &[(String, String)], advice: &str) -> Result<(), Failure> {
     let sentences = absent.iter().map(|(_, why)| why.clone());
     refuse(sentences.collect()).map_err(|failure| failure.then(advice))
 }

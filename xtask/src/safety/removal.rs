@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use lurus_spec::plan::removal_guard::RemovalGuard;
 use lurus_spec::plan::{Plan, Workload};
 
-use crate::observe::Question;
+use crate::observe::Query;
 use crate::observe::facts::group_of;
 use crate::observe::hosts::Observed;
 
@@ -27,11 +27,11 @@ fn guarded<'p>(
 }
 
 /// What has to be asked for [`refusals`].
-pub(crate) fn questions<'p>(plan: &'p Plan, present: &BTreeSet<&str>) -> Vec<Question<'p>> {
+pub(crate) fn queries<'p>(plan: &'p Plan, present: &BTreeSet<&str>) -> Vec<Query<'p>> {
     let mut questions = Vec::new();
     for (group, guard, _) in guarded(plan, present) {
         for member in &group.members {
-            questions.push(Question::new(QUESTION, member, guard.command.clone()).repeated());
+            questions.push(Query::new(QUESTION, member, guard.command.clone()).repeated());
         }
     }
     questions
@@ -87,7 +87,7 @@ mod tests {
         let compiled = lurus_spec::compile(&cluster).unwrap();
         let refused = |member, answer: &str| {
             let (plan, present) = (&compiled.plans["hosts"], BTreeSet::from([member]));
-            let questions = questions(plan, &present).into_iter().skip(1).take(1);
+            let questions = queries(plan, &present).into_iter().skip(1).take(1);
             refusals(plan, &present, &Observed::answering(questions, answer)).concat()
         };
         assert!(refused("pg-worker-2-1", "used\n").contains("drain pg --set workers=1 --on hosts"));

@@ -14,7 +14,7 @@ use crate::system::outcome::{Failure, refuse};
 use crate::system::target::On;
 
 /// How many seconds the clocks of members may be behind this one.
-pub(crate) const BEHIND: i64 = 300;
+pub(crate) const MAX_CLOCK_LAG: i64 = 300;
 
 /// The local Docker and Kubernetes count as a host with an empty name.
 #[derive(Clone, Default)]
@@ -25,9 +25,9 @@ pub(crate) struct Situation {
     pub(crate) alerts: Option<Alerts>,
     pub(crate) holds: Holds,
     /// The hosts that are left out.
-    pub(crate) without: Vec<String>,
+    pub(crate) down_hosts: Vec<String>,
     /// A sentence for each other host that does not answer.
-    silent: BTreeMap<String, String>,
+    unreachable: BTreeMap<String, String>,
     /// The hosts that have neither files nor containers of the cluster.
     empty: BTreeSet<String>,
     /// The folder of each host whose files are not where the steps replace them.
@@ -35,7 +35,7 @@ pub(crate) struct Situation {
     /// A sentence for each host that has other files or secrets than this clone.
     pub(crate) drift: BTreeMap<String, String>,
     /// Those at whose time a new certificate would not be valid yet.
-    pub(crate) late: Vec<String>,
+    pub(crate) lagging_clocks: Vec<String>,
     /// Why Kubernetes has not told the time of its nodes.
     pub(crate) unknown_clock: Option<String>,
     /// The members to whose ports this machine has no route.
@@ -48,16 +48,16 @@ impl Situation {
             states: observed.states(plan),
             unready: observed.unready(),
             holds: Holds::of(plan, on, observed),
-            without: without.to_vec(),
+            down_hosts: without.to_vec(),
             ..Self::default()
         };
         for (host, why) in observed.unknown_hosts() {
             let who = if host == LOCAL { "Docker" } else { host };
-            seen.silent
+            seen.unreachable
                 .insert(host.to_owned(), format!("{who} does not answer: {why}"));
         }
         if let Some(Err(why)) = &observed.ready_pods {
-            seen.silent
+            seen.unreachable
                 .insert(String::new(), format!("Kubernetes does not answer: {why}"));
         }
         for (host, facts) in observed.hosts.iter().filter(|(host, _)| *host != LOCAL) {
@@ -66,8 +66,8 @@ impl Situation {
             } else if facts.files.is_empty() && facts.containers.is_empty() {
                 seen.empty.insert(host.clone());
             }
-            if facts.ahead < -BEHIND {
-                seen.late.push(host.clone());
+            if facts.clock_skew < -MAX_CLOCK_LAG {
+                seen.lagging_clocks.push(host.clone());
             }
         }
         seen
@@ -77,9 +77,11 @@ impl Situation {
     pub(crate) fn leave_out_empty_hosts(&mut self, plan: &Plan) {
         // A cluster that runs nowhere has no host to catch up from.
         if !self.absent_and_present(plan).1.is_empty() {
-            self.silent.retain(|host, _| !self.empty.contains(host));
-            self.late.retain(|host| !self.empty.contains(host));
-            self.without.extend(std::mem::take(&mut self.empty));
+            self.unreachable
+                .retain(|host, _| !self.empty.contains(host));
+            self.lagging_clocks
+                .retain(|host| !self.empty.contains(host));
+            self.down_hosts.extend(std::mem::take(&mut self.empty));
         }
     }
 
@@ -89,11 +91,14 @@ impl Situation {
         let hosts = BTreeSet::from_iter(present.map(|(_, member)| member.host.as_str()));
         hosts
             .into_iter()
-            .partition(|host| self.silent.contains_key(*host) || self.empty.contains(*host))
+            .partition(|host| self.unreachable.contains_key(*host) || self.empty.contains(*host))
     }
 
     pub(crate) fn takes_part(&self, member: &Member) -> bool {
-        !self.without.iter().any(|host| host == member.host.as_str())
+        !self
+            .down_hosts
+            .iter()
+            .any(|host| host == member.host.as_str())
     }
 
     pub(crate) fn is_stopped(&self, member: &Member) -> bool {
@@ -106,9 +111,9 @@ impl Situation {
     }
 
     /// Refuses an unfinished procedure, silent hosts of these members, and files that a rollout has to move first.
-    pub(crate) fn must_reach(&self, plan: &Plan, members: &[&Member]) -> Result<(), Failure> {
+    pub(crate) fn ensure_reachable(&self, plan: &Plan, members: &[&Member]) -> Result<(), Failure> {
         Waivers::default().decide(self.holds.unfinished())?;
-        refuse(of_hosts(&self.silent, members))?;
+        refuse(of_hosts(&self.unreachable, members))?;
         if self.elsewhere.is_empty() {
             return Ok(());
         }
@@ -142,7 +147,7 @@ impl Situation {
     }
 
     /// Refuses new certificates while their readers have these problems, or a clock is behind or unknown.
-    pub(crate) fn must_take_certificates(
+    pub(crate) fn ensure_certificates_usable(
         &self,
         mut problems: Vec<String>,
         advice: String,
@@ -150,7 +155,7 @@ impl Situation {
         if !problems.is_empty() {
             problems.push(advice);
         }
-        problems.extend(self.late.iter().map(|who| {
+        problems.extend(self.lagging_clocks.iter().map(|who| {
             format!(
                 "the clock of {who} is behind this machine's, so new certificates would not be \
                  valid there yet: run `sudo timedatectl set-ntp true` on both"
@@ -173,12 +178,12 @@ impl Situation {
     }
 
     /// Adds the way around hosts that are down or empty to a refusal.
-    pub(crate) fn with_way_around(&self, plan: &Plan, failure: Failure) -> Failure {
+    pub(crate) fn with_workaround(&self, plan: &Plan, failure: Failure) -> Failure {
         let (absent, others) = self.absent_and_present(plan);
         if absent.is_empty() || others.is_empty() || !matches!(failure, Failure::Machine(_)) {
             return failure;
         }
-        failure.then(&skipped_hosts::way_around(&absent))
+        failure.then(&skipped_hosts::workaround(&absent))
     }
 }
 
@@ -193,12 +198,12 @@ pub(crate) fn see_status(plan: &Plan, on: On) -> String {
 }
 
 /// Refuses a rotation that would leave out all of its secrets. Each has a sentence.
-pub(crate) fn must_rotate_any(skipped: Vec<String>) -> Result<(), Failure> {
+pub(crate) fn ensure_any_rotated(skipped: Vec<String>) -> Result<(), Failure> {
     refuse(skipped)
 }
 
 /// Refuses a rotation of passwords while their users have these problems.
-pub(crate) fn must_be_healthy(problems: &[String], advice: &str) -> Result<(), Failure> {
+pub(crate) fn ensure_healthy(problems: &[String], advice: &str) -> Result<(), Failure> {
     if problems.is_empty() {
         return Ok(());
     }
@@ -240,12 +245,12 @@ mod tests {
                     ("node-2".into(), HostFacts::default()),
                 ]
                 .into(),
-                silent: [("node-3".into(), "timed out".into())].into(),
+                unreachable: [("node-3".into(), "timed out".into())].into(),
                 ..Observed::default()
             };
             let mut seen = Situation::of(plan, On::Hosts, &observed, &[]);
             seen.leave_out_empty_hosts(plan);
-            seen.without
+            seen.down_hosts
         };
         assert_eq!(left_out(&[".env"]), ["node-2"]);
         assert!(left_out(&[]).is_empty());

@@ -11,7 +11,7 @@ use lurus_spec::targets::hosts::holds::Hold;
 use super::state::is_store;
 use super::{Holds, Refusal, Risk, State};
 use crate::observe::hosts::Observed;
-use crate::step::{Action, Does, Effect, Instance, Purpose, Reason, Stage};
+use crate::step::{Action, Effect, EffectKind, Instance, Purpose, Reason, Stage};
 use crate::system::target::On;
 
 /// What speaks against giving the hosts other files. Whatever is stopped would then start, also without a step that says so.
@@ -22,7 +22,7 @@ pub(crate) fn may_deploy(plan: &Plan, on: On, observed: &Observed) -> Vec<Refusa
         .into_iter()
         .chain(holds.waiting.into_values());
     let mut found = holds.unfinished.map_or(guards.collect(), |only| vec![only]);
-    found.extend(holds.out.keys().map(|host| {
+    found.extend(holds.out_of_service.keys().map(|host| {
         Refusal::new(
             Risk::Held(Hold::Maintenance),
             format!("{host} is in maintenance, or its reboot is unfinished"),
@@ -75,7 +75,7 @@ impl<'a> Rules<'a> {
     }
 
     /// The hosts that the plan reboots, or takes out of service.
-    pub(super) fn hosts_taken_out(&self) -> BTreeSet<&'a str> {
+    pub(super) fn drained_hosts(&self) -> BTreeSet<&'a str> {
         let hosts = self.actions().filter_map(|action| {
             let (Action::TakeOut(host, _) | Action::Unmark(host)) = action else {
                 return None;
@@ -86,17 +86,17 @@ impl<'a> Rules<'a> {
     }
 
     /// The cluster must lack no more than the one host whose turn it is.
-    pub(super) fn may_take_hosts_out(&self, state: &State) -> Vec<Refusal> {
+    pub(super) fn may_drain_hosts(&self, state: &State) -> Vec<Refusal> {
         const ACCEPT: &str = "or add `--anyway` to accept an outage";
-        let (taken, holds) = (self.hosts_taken_out(), &state.holds);
+        let (taken, holds) = (self.drained_hosts(), &state.holds);
         if taken.is_empty() {
             return Vec::new();
         }
-        let mut found = Vec::from_iter(holds.silent.iter().map(|(host, why)| {
+        let mut found = Vec::from_iter(holds.unreachable.iter().map(|(host, why)| {
             let fact = format!("{host} does not answer: {why}");
             Refusal::new(Risk::HostDown, fact, format!("bring it back, {ACCEPT}"))
         }));
-        for (host, purpose) in &holds.out {
+        for (host, purpose) in &holds.out_of_service {
             let stays_out = *purpose == Purpose::Maintenance && taken.len() > 1;
             if stays_out || !taken.contains(host.as_str()) {
                 let (fact, command) = purpose.explain(self.plan, self.on, host);
@@ -105,7 +105,7 @@ impl<'a> Rules<'a> {
             }
         }
         // The members of a host that is out are stopped, and their peers may miss them.
-        if found.is_empty() && holds.out.is_empty() {
+        if found.is_empty() && holds.out_of_service.is_empty() {
             let advice = format!("fix it, {ACCEPT}");
             let problems = state.problems.values();
             found.extend(problems.map(|why| Refusal::new(Risk::Unhealthy, why, &advice)));
@@ -121,21 +121,21 @@ impl<'a> Rules<'a> {
         effect: &Effect,
     ) -> Vec<Refusal> {
         let Instance { member, host } = &effect.to;
-        let verb = match effect.does {
-            Does::Start => "start",
-            Does::Stop => "stop",
-            Does::SwitchOver => "step down",
+        let verb = match effect.kind {
+            EffectKind::Start => "start",
+            EffectKind::Stop => "stop",
+            EffectKind::SwitchOver => "step down",
             // These are done on other members.
-            Does::Drain
-            | Does::Join
-            | Does::Leave
-            | Does::Forget
-            | Does::CopyFrom(_)
-            | Does::Abandon => return Vec::new(),
+            EffectKind::Drain
+            | EffectKind::Join
+            | EffectKind::Leave
+            | EffectKind::Forget
+            | EffectKind::CopyFrom(_)
+            | EffectKind::Abandon => return Vec::new(),
         };
         let (holds, mut found) = (&state.holds, Vec::new());
         // A team may reach Kubernetes by `kubectl` alone.
-        if let Some(why) = holds.silent.get(host).filter(|_| self.on != On::K3s) {
+        if let Some(why) = holds.unreachable.get(host).filter(|_| self.on != On::K3s) {
             let fact = format!("{member} is on {host}, which does not answer: {why}");
             let advice = "name members on other hosts";
             found.push(Refusal::new(Risk::Unreachable, fact, advice));
@@ -146,7 +146,11 @@ impl<'a> Rules<'a> {
         );
         // Kubernetes starts no pod on a node that is out.
         let is_scaling = self.on == On::K3s && matches!(action, Action::Stop(_) | Action::Start(_));
-        if let Some(purpose) = holds.out.get(host).filter(|_| !is_of_host && !is_scaling) {
+        if let Some(purpose) = holds
+            .out_of_service
+            .get(host)
+            .filter(|_| !is_of_host && !is_scaling)
+        {
             let (says, command) = purpose.explain(self.plan, self.on, host);
             let restarts = !action.restarts().is_empty();
             let verb = if restarts { "restart" } else { verb };
@@ -158,11 +162,11 @@ impl<'a> Rules<'a> {
         }
         // A member with half of its data must neither start nor become the primary.
         let group = self.group(&effect.group);
-        let needs_data = effect.does == Does::Start || matches!(action, Action::StepDown(_));
+        let needs_data = effect.kind == EffectKind::Start || matches!(action, Action::StepDown(_));
         if needs_data && group.is_some_and(|group| !group.volumes.is_empty()) {
             found.extend(holds.abandoned.iter().cloned());
         }
-        if effect.does == Does::Start {
+        if effect.kind == EffectKind::Start {
             found.extend(holds.waiting.get(member).cloned());
         }
         found
@@ -176,7 +180,7 @@ impl<'a> Rules<'a> {
         }
         let absence = |peer: &Member| state.absence(self.on, peer.host.as_str());
         let absent = Vec::from_iter(group.members.iter().filter_map(absence));
-        let spare = self.plan.declared.get(&group.name).map(|own| own.spare);
+        let spare = self.plan.declared.get(&group.name).map(|item| item.spare);
         let danger = match group.volumes.is_empty() {
             _ if absent.is_empty() => None,
             false => Some("could lose its quorum or its last copy of the data"),
@@ -194,7 +198,7 @@ impl<'a> Rules<'a> {
                  or add `--anyway` to accept an outage",
             )
         }));
-        let unwell = self.unwell_peers(state, group, member);
+        let unwell = self.unhealthy_peers(state, group, member);
         let unwell = unwell
             .filter(|peer| absence(peer).is_none() && !state.missing.contains(peer.name.as_str()));
         let (unanswered, unwell): (Vec<_>, Vec<_>) = unwell.partition(|peer| {
@@ -202,7 +206,7 @@ impl<'a> Rules<'a> {
             state
                 .groups
                 .values()
-                .any(|own| own.unanswered.contains(&peer))
+                .any(|item| item.unanswered.contains(&peer))
         });
         let [unanswered, unwell] = [unanswered, unwell]
             .map(|peers| Vec::from_iter(peers.iter().map(|peer| peer.name.as_str())).join(", "));
@@ -237,7 +241,8 @@ impl<'a> Rules<'a> {
         // One that has only not answered may be all that the store has left.
         let is_stuck = !state.is_unanswered(group.name.as_str(), member);
         !state.is_ready(group.name.as_str(), member)
-            && (self.unwell_peers(state, group, member).next().is_none() || is_stuck && is_alone())
+            && (self.unhealthy_peers(state, group, member).next().is_none()
+                || is_stuck && is_alone())
     }
 
     /// The other members of its store; none unless it belongs to one.
@@ -255,7 +260,7 @@ impl<'a> Rules<'a> {
         })
     }
 
-    fn unwell_peers<'s>(
+    fn unhealthy_peers<'s>(
         &'s self,
         state: &'s State,
         of: &'s Workload,

@@ -28,12 +28,12 @@ pub(crate) struct State {
     /// The members of stores that a rollout still has to create. They are not unhealthy, and the replay knows that they do not serve.
     pub(super) missing: BTreeSet<String>,
     /// The members that have not said whether they are primaries.
-    pub(super) undecided: BTreeSet<String>,
+    pub(super) unknown_roles: BTreeSet<String>,
     /// Whether no running member has been replaced yet, so that a new alert has another cause.
     pub(super) is_untouched: bool,
     pub(crate) holds: Holds,
     /// The hosts that the operator has declared down.
-    pub(crate) left_out: Vec<String>,
+    pub(crate) skipped_hosts: Vec<String>,
     /// The critical alerts that fired before; `None` if new ones say nothing about this change.
     pub(crate) alerts: Option<Alerts>,
     /// The components whose members may still be catching up, after an earlier phase or an interrupted run.
@@ -58,9 +58,9 @@ pub(crate) struct Holds {
     /// By member, why it waits for the restore of a store.
     pub(super) waiting: BTreeMap<String, Refusal>,
     /// By host.
-    pub(super) out: BTreeMap<String, Purpose>,
+    pub(super) out_of_service: BTreeMap<String, Purpose>,
     /// The hosts whose members are unknown, each with the reason.
-    pub(super) silent: BTreeMap<String, String>,
+    pub(super) unreachable: BTreeMap<String, String>,
 }
 
 impl Holds {
@@ -69,7 +69,7 @@ impl Holds {
             Ok(journals) => Self {
                 unfinished: journals.unfinished.as_ref().map(|journal| {
                     let risk = Risk::Held(Hold::Restore);
-                    Refusal::new(risk, journal.summary(), journal.way_on())
+                    Refusal::new(risk, journal.summary(), journal.resume_advice())
                 }),
                 ..Self::abandoned(&journals.abandoned)
             },
@@ -83,11 +83,13 @@ impl Holds {
             },
         };
         for (host, facts) in &observed.hosts {
-            holds.out.extend(facts.out().map(|why| (host.clone(), why)));
+            holds
+                .out_of_service
+                .extend(facts.out().map(|why| (host.clone(), why)));
         }
         for (host, why) in observed.unknown_hosts() {
             if host != LOCAL {
-                holds.silent.insert(host.to_owned(), why.to_owned());
+                holds.unreachable.insert(host.to_owned(), why.to_owned());
             }
         }
         holds
@@ -102,7 +104,7 @@ impl Holds {
     pub(crate) fn abandoned(journals: &[Journal]) -> Self {
         let mut holds = Self::default();
         for journal in journals {
-            let refusal = |risk| Refusal::new(risk, journal.danger(), journal.way_out());
+            let refusal = |risk| Refusal::new(risk, journal.danger(), journal.abandon_advice());
             match journal.empty_store() {
                 Some(_) => {
                     let clients = journal.clients().map(str::to_owned);
@@ -132,8 +134,10 @@ impl State {
             let mut group = Group::described(plan, workload);
             for member in &workload.members {
                 let name = member.name.as_str();
-                let running = states.get(name).filter(|own| own.is_running);
-                let is_healthy = running.is_some_and(|own| own.problem.is_none());
+                let running = states
+                    .get(name)
+                    .filter(|member_state| member_state.is_running);
+                let is_healthy = running.is_some_and(|member_state| member_state.problem.is_none());
                 let is_unanswered =
                     running.is_some() && unready.get(name) == Some(&Readiness::Unknown);
                 for (set, is_in) in [
@@ -147,8 +151,8 @@ impl State {
             }
             state.groups.insert(workload.name.to_string(), group);
         }
-        for (name, own) in states {
-            let problem = own.problem.clone();
+        for (name, member_state) in states {
+            let problem = member_state.problem.clone();
             state
                 .problems
                 .extend(problem.map(|why| (name.clone(), why)));
@@ -189,7 +193,7 @@ impl State {
     pub(crate) fn with_roles(mut self, observed: &Observed) -> Self {
         let roles = observed.roles.iter();
         let unknown = roles.filter(|(_, answer)| matches!(answer, Answer::Unknown(_)));
-        self.undecided = unknown.map(|(member, _)| member.clone()).collect();
+        self.unknown_roles = unknown.map(|(member, _)| member.clone()).collect();
         self
     }
 
@@ -202,7 +206,7 @@ impl State {
         let mut state = Self::of(plan, On::Hosts, observed, leaders);
         state.is_untouched = true;
         // All hosts have answered, or are left out. The rollout repairs a Docker that has not.
-        state.holds.silent.clear();
+        state.holds.unreachable.clear();
         state.groups = on_machines(plan, observed, leaders);
         let states = observed.states(plan);
         for (group, member) in plan.members() {
@@ -215,16 +219,18 @@ impl State {
             }
             let is_redefined =
                 facts.described.services.get(name) != facts.before.services.get(name);
-            let is_outdated = states.get(name).is_some_and(|own| own.is_outdated);
+            let is_outdated = states
+                .get(name)
+                .is_some_and(|container| container.is_outdated);
             let was_changed = is_redefined != is_outdated || facts.renewed.contains(name);
             if facts.runs(name) && (facts.has_missed_rotation || facts.is_unfinished && was_changed)
             {
                 state.suspects.insert(name.to_owned());
             }
             let mut containers = facts.containers.iter();
-            if containers
-                .any(|own| own.container.service == name && own.image != group.image.to_string())
-            {
+            if containers.any(|container| {
+                container.container.service == name && container.image != group.image.to_string()
+            }) {
                 state.older.insert(group.component.to_string());
             }
         }
@@ -245,11 +251,11 @@ impl State {
 
     /// Why the members of a host take no part; `None` if they do. Kubernetes also runs them on hosts that ssh does not reach.
     pub(super) fn absence(&self, on: On, host: &str) -> Option<String> {
-        let is_silent = on != On::K3s && self.holds.silent.contains_key(host);
-        if is_silent || self.left_out.iter().any(|down| down == host) {
+        let is_silent = on != On::K3s && self.holds.unreachable.contains_key(host);
+        if is_silent || self.skipped_hosts.iter().any(|down| down == host) {
             return Some(format!("{host} is down"));
         }
-        let is_out = self.holds.out.contains_key(host);
+        let is_out = self.holds.out_of_service.contains_key(host);
         is_out.then(|| format!("{host} is out of service"))
     }
 }

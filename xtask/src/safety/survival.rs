@@ -9,7 +9,7 @@ use lurus_spec::plan::condition::Condition;
 use lurus_spec::plan::{Plan, Workload};
 
 use super::{Cluster, Group, Harm};
-use crate::step::{Does, Effect, Instance};
+use crate::step::{Effect, EffectKind, Instance};
 
 /// A condition, with the group and the host of each member that it counts.
 pub(crate) struct Requirement<'p> {
@@ -33,7 +33,7 @@ pub(crate) fn requirements<'p>(plan: &'p Plan, cluster: &Cluster) -> Vec<Require
         for name in &groups {
             let group = cluster.get(*name)?;
             let is_whole_group = groups.len() == 1 && members.len() == group.described.len();
-            if !group.voters.is_empty() || is_whole_group && condition.at_least == 1 {
+            if !group.voters.is_empty() || is_whole_group && condition.minimum == 1 {
                 return None;
             }
         }
@@ -47,7 +47,7 @@ pub(super) fn shards(plan: &Plan, group: &Workload) -> Vec<BTreeSet<String>> {
     let members = BTreeSet::from_iter(group.members.iter().map(|one| &one.name));
     let parts = plan.conditions.iter().filter(|one| {
         let is_part = one.of.iter().all(|name| members.contains(name));
-        one.at_least == 1 && is_part && one.of.len() < members.len()
+        one.minimum == 1 && is_part && one.of.len() < members.len()
     });
     let names = |part: &Condition| part.of.iter().map(ToString::to_string).collect();
     let parts = Vec::from_iter(parts.map(names));
@@ -61,10 +61,10 @@ impl Requirement<'_> {
         &self,
         cluster: &Cluster,
         stopped_primaries: &BTreeSet<&str>,
-        Effect { group, to, does }: &Effect,
+        Effect { group, to, kind }: &Effect,
     ) -> Option<(Harm, String)> {
         let own = cluster.get(group)?;
-        if *does != Does::Stop || !own.running.contains(to) {
+        if *kind != EffectKind::Stop || !own.running.contains(to) {
             return None;
         }
         let count = |without| match self.is_about_primaries(own) {
@@ -74,22 +74,22 @@ impl Requirement<'_> {
         let Condition {
             component,
             what,
-            at_least,
+            minimum,
             ..
         } = self.condition;
         let left = count(Some(to));
-        if left >= *at_least || count(None) < *at_least {
+        if left >= *minimum || count(None) < *minimum {
             return None;
         }
         let place = self.members.get(to.member.as_str());
         let host = place.map_or(to.host.as_str(), |(_, host)| host);
         let elsewhere = self.members.values().filter(|(_, other)| *other != host);
-        let harm = if elsewhere.count() >= *at_least {
+        let harm = if elsewhere.count() >= *minimum {
             Harm::Outage
         } else {
             Harm::UnavoidableOutage
         };
-        let needs = format!("{what} ({at_least} of {})", self.members.len());
+        let needs = format!("{what} ({minimum} of {})", self.members.len());
         let text = format!("outage: {component} needs {needs}, and has {left} without {to}");
         Some((harm, text))
     }

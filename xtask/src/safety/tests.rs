@@ -34,21 +34,21 @@ fn harms(group: &Group, plan: &str) -> Vec<(usize, Harm)> {
         let mut stage = Vec::new();
         for effect in effects.split(", ") {
             let words: Vec<&str> = effect.split(' ').collect();
-            let does = match words[0] {
-                "switch" => Does::SwitchOver,
-                "drain" => Does::Drain,
-                "stop" => Does::Stop,
-                "start" => Does::Start,
-                "join" => Does::Join,
-                "leave" => Does::Leave,
-                "copy" => Does::CopyFrom(instance(words[2])),
-                "abandon" => Does::Abandon,
+            let kind = match words[0] {
+                "switch" => EffectKind::SwitchOver,
+                "drain" => EffectKind::Drain,
+                "stop" => EffectKind::Stop,
+                "start" => EffectKind::Start,
+                "join" => EffectKind::Join,
+                "leave" => EffectKind::Leave,
+                "copy" => EffectKind::CopyFrom(instance(words[2])),
+                "abandon" => EffectKind::Abandon,
                 other => panic!("{other}"),
             };
             stage.push(Effect {
                 group: "group".into(),
                 to: instance(words[1]),
-                does,
+                kind,
             });
         }
         stage

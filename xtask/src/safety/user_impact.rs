@@ -9,17 +9,17 @@ use lurus_spec::targets::hosts::Hosts;
 use super::survival::requirements;
 use super::{State, replay_effects};
 use crate::changes::Disturbance;
-use crate::step::{Does, Subject, Watch};
+use crate::step::{EffectKind, Subject, Watch};
 
 /// One clause for each kind of effect, the worst first; empty if users feel nothing.
-pub(crate) fn felt(plan: &Plan, disturbance: &Disturbance) -> Vec<String> {
+pub(crate) fn user_impact(plan: &Plan, disturbance: &Disturbance) -> Vec<String> {
     let mut cluster = State::running(plan, |_, _| true, &BTreeSet::new()).groups;
     let restarted = plan
         .members()
         .filter(|(_, member)| disturbance.restarted.contains(member.name.as_str()));
     let restarted = Vec::from_iter(restarted);
     let stages = restarted.iter().map(|(group, member)| {
-        Subject::of(group, member).gets([Does::Drain, Does::Stop, Does::Start])
+        Subject::of(group, member).effects([EffectKind::Drain, EffectKind::Stop, EffectKind::Start])
     });
     let requirements = requirements(plan, &cluster);
     let outages = replay_effects(&mut cluster, &requirements, stages);

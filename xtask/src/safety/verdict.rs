@@ -9,7 +9,7 @@ use super::rules::Rules;
 use super::survival::{Requirement, requirements};
 use super::waivers::name_once;
 use super::{Cluster, Harm, Refusal, Risk, State, Violation, Waivers, replay, replay_effects};
-use crate::step::{Action, Does, Stage};
+use crate::step::{Action, EffectKind, Stage};
 use crate::system::outcome::{Failure, refuse};
 use crate::system::target::On;
 
@@ -63,8 +63,8 @@ pub(crate) fn check(
         outages: BTreeSet::new(),
     };
     let mut notes = waivers.decide(state.holds.unfinished())?;
-    notes.extend(waivers.sort_out(rules.may_take_hosts_out(&state), &mut verdict.refusals));
-    notes.extend(state.undecided.iter().filter_map(|member| {
+    notes.extend(waivers.sort_out(rules.may_drain_hosts(&state), &mut verdict.refusals));
+    notes.extend(state.unknown_roles.iter().filter_map(|member| {
         let fact = format!("{member} does not say whether it is the primary");
         waivers.note(Risk::UnknownPrimary, &fact)
     }));
@@ -127,7 +127,7 @@ impl Verdict<'_> {
     fn replay(&mut self, state: &mut State, stage: &mut Stage) {
         let alone = std::slice::from_ref(&*stage);
         for violation in replay(&mut state.groups, &self.requirements, alone) {
-            self.weigh(violation, stage.steps[0].action.clone(), &mut stage.notes);
+            self.handle_violation(violation, stage.steps[0].action.clone(), &mut stage.notes);
         }
     }
 
@@ -137,27 +137,27 @@ impl Verdict<'_> {
             return;
         }
         let (mut groups, mut failed) = (state.groups.clone(), stage.effects());
-        failed.retain(|effect| effect.does != Does::Start);
+        failed.retain(|effect| effect.kind != EffectKind::Start);
         replay_effects(&mut groups, &[], [failed].into_iter());
         for step in &stage.undo {
             // One step rolls its members back one at a time.
             let effects = step.action.effects();
-            let turns = effects.chunk_by(|one, next| one.to == next.to);
-            let turns = turns.map(<[_]>::to_vec);
-            for violation in replay_effects(&mut groups, &self.requirements, turns) {
+            let batches = effects.chunk_by(|one, next| one.to == next.to);
+            let batches = batches.map(<[_]>::to_vec);
+            for violation in replay_effects(&mut groups, &self.requirements, batches) {
                 // An instance is rolled back because it does not serve.
                 let is_release = groups
                     .get(&violation.group)
                     .is_some_and(|own| own.is_application);
                 if violation.harm == Harm::DataLoss || violation.harm == Harm::Outage && !is_release
                 {
-                    self.weigh(violation, step.action.clone(), &mut stage.notes);
+                    self.handle_violation(violation, step.action.clone(), &mut stage.notes);
                 }
             }
         }
     }
 
-    fn weigh(&mut self, violation: Violation, action: Action, notes: &mut Vec<String>) {
+    fn handle_violation(&mut self, violation: Violation, action: Action, notes: &mut Vec<String>) {
         let (
             Violation {
                 group, harm, text, ..

@@ -3,7 +3,7 @@
 use camino::{Utf8Path, Utf8PathBuf};
 use fs_err as fs;
 
-use super::file::{parent, put, put_bytes, read};
+use super::file::{parent, read, write_private, write_private_bytes};
 use super::provided::{FOLDER, make_private};
 use crate::system::outcome::Failure;
 
@@ -35,12 +35,12 @@ impl Backup {
 
     /// Keeps a copy of a file.
     pub(super) fn copy(&self, path: &Utf8Path) -> Result<(), Failure> {
-        put_bytes(&self.place(path)?, &fs::read(path)?).map(drop)
+        write_private_bytes(&self.destination(path)?, &fs::read(path)?).map(drop)
     }
 
     /// Moves a folder into the backup.
-    pub(super) fn take(&self, path: &Utf8Path) -> Result<(), Failure> {
-        Ok(fs::rename(path, self.place(path)?)?)
+    pub(super) fn move_in(&self, path: &Utf8Path) -> Result<(), Failure> {
+        Ok(fs::rename(path, self.destination(path)?)?)
     }
 
     /// Writes a file below `provided/`, and keeps what it had if that differs.
@@ -49,10 +49,10 @@ impl Backup {
             self.copy(path)?;
         }
         make_private(&self.cluster.join(FOLDER), parent(path))?;
-        put(path, text).map(drop)
+        write_private(path, text).map(drop)
     }
 
-    fn place(&self, path: &Utf8Path) -> Result<Utf8PathBuf, Failure> {
+    fn destination(&self, path: &Utf8Path) -> Result<Utf8PathBuf, Failure> {
         let place = self.folder.join(path.strip_prefix(&self.cluster)?);
         make_private(&self.cluster.join(FOLDER), parent(&place))?;
         Ok(place)

@@ -39,13 +39,13 @@ pub(super) struct File<'f> {
 
 /// The findings about a certificate.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(super) struct Looked {
+pub(super) struct Inspection {
     /// The reasons why no server can work with it.
     pub(super) refused: Vec<String>,
     /// Problems that do not keep a server from starting.
     pub(super) warnings: Vec<String>,
     /// The date on which it expires.
-    pub(super) ends: Option<String>,
+    pub(super) expires_on: Option<String>,
 }
 
 /// What the checks need to know about a certificate.
@@ -55,15 +55,15 @@ pub(super) struct Certificate {
     pub(super) subject: String,
     pub(super) issuer: String,
     /// Whether it may sign others.
-    pub(super) is_authority: bool,
+    pub(super) is_ca: bool,
     /// An extension that strict clients demand of a CA, and that it does not have.
-    pub(super) lacked_extension: Option<&'static str>,
+    pub(super) missing_extension: Option<&'static str>,
     /// Whether it limits the names that it may sign for.
     pub(super) is_constrained: bool,
     /// Whether each of its IP entries is a DNS entry too.
     pub(super) has_addresses_as_names: bool,
-    pub(super) begins: Time,
-    pub(super) ends: Time,
+    pub(super) not_before: Time,
+    pub(super) expires_at: Time,
     /// The names and addresses that it is for. Clients no longer read a name that is only in its subject.
     pub(super) names: Vec<String>,
     /// Its key, in words, if that is too short for servers.
@@ -102,8 +102,13 @@ pub(super) fn all(file: File<'_>) -> Result<Vec<Certificate>, String> {
 ///
 /// # Errors
 /// When `openssl` cannot be run.
-pub(super) fn look(chain: File<'_>, key: File<'_>, names: &[&str], now: i64) -> io::Result<Looked> {
-    let mut looked = Looked::default();
+pub(super) fn inspect_certificate(
+    chain: File<'_>,
+    key: File<'_>,
+    names: &[&str],
+    now: i64,
+) -> io::Result<Inspection> {
+    let mut looked = Inspection::default();
     let mut refuse = |why| looked.refused.push(why);
     let blocks = blocks(chain, "x509").map_err(&mut refuse).ok();
     let key_block = private(key).map_err(&mut refuse).ok();
@@ -159,14 +164,14 @@ pub(super) fn look(chain: File<'_>, key: File<'_>, names: &[&str], now: i64) -> 
         }
     }
     let missing = names.iter().copied();
-    let missing = missing.filter(|name| !first.names.iter().any(|own| covers(own, name)));
+    let missing = missing.filter(|name| !first.names.iter().any(|pattern| covers(pattern, name)));
     let missing: Vec<&str> = missing.collect();
     if !missing.is_empty() {
-        let own = match first.names.is_empty() {
+        let pattern = match first.names.is_empty() {
             true => "no name at all".to_owned(),
             false => first.names.join(", "),
         };
-        let why = format!("it is for {own}, and not for {}", missing.join(", "));
+        let why = format!("it is for {pattern}, and not for {}", missing.join(", "));
         if missing.len() == names.len() {
             looked.refused.push(why);
         } else {
@@ -175,7 +180,7 @@ pub(super) fn look(chain: File<'_>, key: File<'_>, names: &[&str], now: i64) -> 
     }
     looked.warnings.extend(unsigned(&certificates, chain.name));
     looked.warnings.extend(first.time(now));
-    looked.ends = Some(first.ends.day.clone());
+    looked.expires_on = Some(first.expires_at.day.clone());
     Ok(looked)
 }
 
@@ -186,7 +191,7 @@ fn weak_key(key: &PublicKey) -> Option<String> {
         let number = numbers.first()?.as_bytes();
         Some(number.len() * 8 - number.first()?.leading_zeros() as usize)
     };
-    let (kind, bits, least) = match key.algorithm.oid {
+    let (kind, bits, min) = match key.algorithm.oid {
         rfc5912::RSA_ENCRYPTION | rfc5912::ID_RSASSA_PSS => {
             ("an RSA", bits_of_first(Vec::from_der(bytes).ok()?)?, 2048)
         }
@@ -201,7 +206,7 @@ fn weak_key(key: &PublicKey) -> Option<String> {
         },
         _ => return None,
     };
-    (bits < least).then(|| format!("{kind} key of only {bits} bits"))
+    (bits < min).then(|| format!("{kind} key of only {bits} bits"))
 }
 
 /// The same for the hash function of a signature.
@@ -276,15 +281,15 @@ impl Certificate {
             pem: block.text.clone(),
             subject: fields.subject().to_string(),
             issuer: fields.issuer().to_string(),
-            is_authority: constraints.is_some_and(|(_, constraints)| constraints.ca),
-            lacked_extension: demanded
+            is_ca: constraints.is_some_and(|(_, constraints)| constraints.ca),
+            missing_extension: demanded
                 .into_iter()
                 .find(|(has, _)| !has)
                 .map(|(_, name)| name),
             is_constrained: has(rfc5280::ID_CE_NAME_CONSTRAINTS),
             has_addresses_as_names: addresses.into_iter().all(is_name_too),
-            begins: time(fields.validity().not_before),
-            ends: time(fields.validity().not_after),
+            not_before: time(fields.validity().not_before),
+            expires_at: time(fields.validity().not_after),
             names: entries.iter().filter_map(server_name).collect(),
             weak_key: weak_key(key),
             weak_hash: weak_hash(certificate.signature_algorithm().oid),
@@ -300,9 +305,9 @@ impl Certificate {
 
     /// What its owner should know about its time.
     fn time(&self, now: i64) -> Option<String> {
-        let (first, last) = (&self.begins.day, &self.ends.day);
-        let days = (self.ends.seconds - now).div_euclid(DAY);
-        if self.begins.seconds > now {
+        let (first, last) = (&self.not_before.day, &self.expires_at.day);
+        let days = (self.expires_at.seconds - now).div_euclid(DAY);
+        if self.not_before.seconds > now {
             Some(format!(
                 "it is not valid before {first}: clients reject it until then"
             ))
@@ -354,8 +359,8 @@ fn openssl(arguments: &[&str], text: &str) -> io::Result<Option<String>> {
     static ANSWERS: Mutex<BTreeMap<String, String>> = Mutex::new(BTreeMap::new());
     let answers = || ANSWERS.lock().unwrap_or_else(PoisonError::into_inner);
     let question = digest(format!("{arguments:?}{text}").as_bytes());
-    if let Some(said) = answers().get(&question) {
-        return Ok(Some(said.clone()));
+    if let Some(printed) = answers().get(&question) {
+        return Ok(Some(printed.clone()));
     }
     let mut command = environment::openssl();
     let command = command.args(arguments).stdin(Stdio::piped());
@@ -371,9 +376,9 @@ fn openssl(arguments: &[&str], text: &str) -> io::Result<Option<String>> {
     if !output.status.success() {
         return Ok(None);
     }
-    let said = String::from_utf8_lossy_owned(output.stdout);
-    answers().insert(question, said.clone());
-    Ok(Some(said))
+    let printed = String::from_utf8_lossy_owned(output.stdout);
+    answers().insert(question, printed.clone());
+    Ok(Some(printed))
 }
 
 /// A part of a PEM file.

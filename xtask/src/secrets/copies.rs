@@ -7,11 +7,11 @@ use std::collections::BTreeMap;
 
 use lurus_spec::Compiled;
 use lurus_spec::literal::SecretName;
-use lurus_spec::plan::{Plan, Spelling};
+use lurus_spec::plan::{Plan, SecretEncoding};
 use lurus_spec::targets::{SecretCopies, TARGETS};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 
-use super::store::Found;
+use super::store::StoreEntries;
 
 /// The program that reads a copy.
 #[derive(Clone, Copy, Debug, Default)]
@@ -31,10 +31,10 @@ pub(super) struct Copy {
 }
 
 /// For each variable, the name of the secret's own variable, and how the value is escaped.
-type Variables = BTreeMap<String, (String, Spelling)>;
+type Variables = BTreeMap<String, (String, SecretEncoding)>;
 
 /// The copies by folder, as each target reads them.
-pub(super) fn wanted(compiled: &Compiled) -> BTreeMap<String, Copy> {
+pub(super) fn required_copies(compiled: &Compiled) -> BTreeMap<String, Copy> {
     let mut wanted: BTreeMap<String, Copy> = BTreeMap::new();
     for target in TARGETS {
         let Some(plan) = compiled.plans.get(target.name()) else {
@@ -54,22 +54,22 @@ pub(super) fn wanted(compiled: &Compiled) -> BTreeMap<String, Copy> {
                 continue;
             }
         };
-        let variables = whole(plan);
+        let variables = all_variables(plan);
         wanted.insert(target.name().to_owned(), Copy { reader, variables });
     }
     wanted
 }
 
 /// Every secret of a plan unchanged, and also escaped for URLs if a URL contains it.
-fn whole(plan: &Plan) -> Variables {
+fn all_variables(plan: &Plan) -> Variables {
     let declared = plan.secrets.iter();
     let declared = declared.filter(|secret| !plan.is_login(&secret.name));
-    let plain = declared.map(|secret| (&secret.name, Spelling::Plain));
+    let plain = declared.map(|secret| (&secret.name, SecretEncoding::Plain));
     let workloads = plan.workloads.iter();
     variables(plain.chain(workloads.flat_map(|workload| workload.secrets())))
 }
 
-fn variables<'p>(secrets: impl Iterator<Item = (&'p SecretName, Spelling)>) -> Variables {
+fn variables<'p>(secrets: impl Iterator<Item = (&'p SecretName, SecretEncoding)>) -> Variables {
     secrets
         .map(|(name, spelling)| {
             let variable = spelling.variable(name).to_string();
@@ -80,7 +80,7 @@ fn variables<'p>(secrets: impl Iterator<Item = (&'p SecretName, Spelling)>) -> V
 
 /// The name and the value of the secret in a line of a host's copy. The host may run another commit, so a variable that no copy has is
 /// taken for a secret's own.
-pub(super) fn read_back(
+pub(super) fn parse_line(
     copies: &BTreeMap<String, Copy>,
     variable: &str,
     line: &str,
@@ -90,7 +90,7 @@ pub(super) fn read_back(
         .values()
         .find_map(|copy| copy.variables.get(variable))
     {
-        Some((secret, spelling)) => (secret.clone(), unspelled(&value, *spelling)),
+        Some((secret, spelling)) => (secret.clone(), unescape(&value, *spelling)),
         None => (variable.to_owned(), value),
     }
 }
@@ -102,7 +102,10 @@ impl Copy {
     }
 
     /// The secrets that these lines have no variable for.
-    pub(super) fn lacking<'c>(&'c self, lines: &'c Found) -> impl Iterator<Item = &'c String> {
+    pub(super) fn missing<'c>(
+        &'c self,
+        lines: &'c StoreEntries,
+    ) -> impl Iterator<Item = &'c String> {
         let absent = self.variables.iter();
         let absent = absent.filter(|(variable, _)| !lines.contains_key(*variable));
         absent.map(|(_, (secret, _))| secret)
@@ -110,13 +113,13 @@ impl Copy {
 
     /// The lines of the copy. A secret without a value is left out, so that the program that needs it refuses to start.
     pub(super) fn text(&self, values: &BTreeMap<String, String>) -> String {
-        self.text_after(&Found::new(), values, |_| false)
+        self.text_after(&StoreEntries::new(), values, |_| false)
     }
 
     /// The lines of the copy, which had these lines before. Secrets that are held keep theirs.
     pub(super) fn text_after(
         &self,
-        before: &Found,
+        before: &StoreEntries,
         values: &BTreeMap<String, String>,
         is_held: impl Fn(&str) -> bool,
     ) -> String {
@@ -135,7 +138,7 @@ impl Copy {
     /// The secrets that had other values in these lines, with the values that they had.
     pub(super) fn others(
         &self,
-        before: &Found,
+        before: &StoreEntries,
         values: &BTreeMap<String, String>,
     ) -> BTreeMap<String, String> {
         let mut others = BTreeMap::new();
@@ -149,15 +152,15 @@ impl Copy {
                     Reader::Compose => unquoted(line),
                     Reader::Kubectl => line.clone(),
                 };
-                others.insert(secret.clone(), unspelled(&value, *spelling));
+                others.insert(secret.clone(), unescape(&value, *spelling));
             }
         }
         others
     }
 
     /// A value as the reader of the copy needs it.
-    fn line(&self, value: &str, spelling: Spelling) -> String {
-        let value = spelled(value, spelling);
+    fn line(&self, value: &str, spelling: SecretEncoding) -> String {
+        let value = escape(value, spelling);
         match self.reader {
             Reader::Compose => quoted(&value),
             Reader::Kubectl => value,
@@ -166,18 +169,18 @@ impl Copy {
 }
 
 /// A value, escaped for the text that contains it.
-pub(super) fn spelled(value: &str, spelling: Spelling) -> String {
+pub(super) fn escape(value: &str, spelling: SecretEncoding) -> String {
     match spelling {
-        Spelling::Plain => value.to_owned(),
-        Spelling::InUrl => utf8_percent_encode(value, RESERVED).to_string(),
+        SecretEncoding::Plain => value.to_owned(),
+        SecretEncoding::InUrl => utf8_percent_encode(value, RESERVED).to_string(),
     }
 }
 
 /// The value that was escaped for such a text.
-fn unspelled(text: &str, spelling: Spelling) -> String {
+fn unescape(text: &str, spelling: SecretEncoding) -> String {
     match spelling {
-        Spelling::Plain => text.to_owned(),
-        Spelling::InUrl => percent_decode_str(text).decode_utf8_lossy().into_owned(),
+        SecretEncoding::Plain => text.to_owned(),
+        SecretEncoding::InUrl => percent_decode_str(text).decode_utf8_lossy().into_owned(),
     }
 }
 
@@ -189,7 +192,7 @@ const RESERVED: &AsciiSet = &NON_ALPHANUMERIC
     .remove(b'-');
 
 /// Whether a byte has no special meaning in URLs, YAML and shells.
-pub(super) fn is_plain(byte: u8) -> bool {
+pub(super) fn is_safe_byte(byte: u8) -> bool {
     byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'~' | b'-')
 }
 
@@ -199,7 +202,7 @@ pub(super) fn is_plain(byte: u8) -> bool {
 /// if it contains no single quote and does not end with a backslash. All other values are put in double quotes. There, an
 /// empty variable separates a backslash at the end from the closing quote.
 fn quoted(value: &str) -> String {
-    if value.bytes().all(is_plain) {
+    if value.bytes().all(is_safe_byte) {
         return value.to_owned();
     }
     if !value.contains('\'') && !value.ends_with('\\') {
@@ -317,18 +320,22 @@ mod tests {
     #[test]
     fn a_url_holds_the_value_that_was_given() {
         assert_eq!(
-            spelled("a b/ü@:%", Spelling::InUrl),
+            escape("a b/ü@:%", SecretEncoding::InUrl),
             "a%20b%2F%C3%BC%40%3A%25"
         );
         for value in NASTY {
-            let spelled = spelled(value, Spelling::InUrl);
-            assert!(spelled.bytes().all(|byte| is_plain(byte) || byte == b'%'));
-            assert_eq!(unspelled(&spelled, Spelling::InUrl), *value);
+            let escaped = escape(value, SecretEncoding::InUrl);
+            assert!(
+                escaped
+                    .bytes()
+                    .all(|byte| is_safe_byte(byte) || byte == b'%')
+            );
+            assert_eq!(unescape(&escaped, SecretEncoding::InUrl), *value);
         }
         // Generated values are the same text everywhere, as in all running clusters.
         let made = random(None).unwrap();
         assert_eq!(
-            (quoted(&made), super::spelled(&made, Spelling::InUrl)),
+            (quoted(&made), super::escape(&made, SecretEncoding::InUrl)),
             (made.clone(), made)
         );
     }
@@ -339,9 +346,9 @@ mod tests {
         let copy = Copy {
             reader: Reader::Compose,
             variables: BTreeMap::from([
-                ("A".to_owned(), variables("A", Spelling::Plain)),
-                ("B_IN_URL".to_owned(), variables("B", Spelling::InUrl)),
-                ("C".to_owned(), variables("C", Spelling::Plain)),
+                ("A".to_owned(), variables("A", SecretEncoding::Plain)),
+                ("B_IN_URL".to_owned(), variables("B", SecretEncoding::InUrl)),
+                ("C".to_owned(), variables("C", SecretEncoding::Plain)),
             ]),
         };
         let values = |values: [&str; 3]| {

@@ -61,7 +61,7 @@ pub(super) fn in_urls(compiled: &Compiled) -> BTreeSet<String> {
 /// Why a secret cannot get a new value while there is data; `None` if it can.
 pub(crate) fn obstacle(plan: &Plan, secret: &Secret) -> Option<String> {
     match plan.rotations.get(&secret.name) {
-        Some(rotation) if rotation.turns.is_empty() => Some(rotation.explains.to_string()),
+        Some(rotation) if rotation.steps.is_empty() => Some(rotation.explains.to_string()),
         None if secret.in_data => Some(format!(
             "{} keeps it in its data, and Lurus does not know how to change it there.",
             secret.owner
@@ -84,8 +84,8 @@ pub(super) fn by_rollout(compiled: &Compiled) -> BTreeSet<String> {
             .iter()
             .filter(|secret| !plan.is_login(&secret.name))
     });
-    let given = secrets.filter(|secret| secret.given.is_some());
-    let names = given.map(|secret| secret.name.env_name().to_string());
+    let provided_secrets = secrets.filter(|secret| secret.given.is_some());
+    let names = provided_secrets.map(|secret| secret.name.env_name().to_string());
     names.filter(|name| !stepwise.contains(name)).collect()
 }
 
@@ -93,9 +93,9 @@ pub(super) fn by_rollout(compiled: &Compiled) -> BTreeSet<String> {
 pub(crate) fn data_secrets(compiled: &Compiled) -> DataSecrets {
     let mut all = DataSecrets::default();
     for plan in Scope::Deployed.plans(compiled) {
-        let own = plan.data_secrets.clone();
-        all.passphrases.extend(own.passphrases);
-        all.keys.extend(own.keys);
+        let data_secrets = plan.data_secrets.clone();
+        all.passphrases.extend(data_secrets.passphrases);
+        all.keys.extend(data_secrets.keys);
     }
     all
 }

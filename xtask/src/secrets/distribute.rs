@@ -6,7 +6,7 @@ use camino::{Utf8Path, Utf8PathBuf};
 use fs_err as fs;
 use lurus_spec::Compiled;
 
-use super::file::{parent, put, read};
+use super::file::{parent, read, write_private};
 use super::scope::{Scope, target_of};
 use super::store::parse;
 use super::{copies, rendered_files};
@@ -29,7 +29,7 @@ pub(super) fn copy(
         known.or_insert_with(|| values.clone()).extend(held);
     }
     let mut copies = Vec::new();
-    for (inside, wanted) in copies::wanted(compiled) {
+    for (inside, wanted) in copies::required_copies(compiled) {
         if !is_wanted(&inside) {
             continue;
         }
@@ -48,7 +48,7 @@ pub(super) fn copy(
             text += &crate::system::ports::variables(folder, &compiled.plans[target_of(&inside)])?;
         }
         fs::create_dir_all(parent(&copy))?;
-        if put(&copy, &text)? {
+        if write_private(&copy, &text)? {
             copies.push(copy);
         }
         rendered_files::refresh(&folder.join(&inside))?;
@@ -57,7 +57,7 @@ pub(super) fn copy(
 }
 
 /// The folder of a copy, and values in it, by the names of their secrets.
-pub(super) type Differing = (String, BTreeMap<String, String>);
+pub(super) type DriftedCopy = (String, BTreeMap<String, String>);
 
 /// The secrets of which the copies of a store have other values.
 pub(super) fn others(
@@ -65,7 +65,7 @@ pub(super) fn others(
     scope: Scope,
     folder: &Utf8Path,
     values: &BTreeMap<String, String>,
-) -> Result<Vec<Differing>, Failure> {
+) -> Result<Vec<DriftedCopy>, Failure> {
     differing(compiled, folder, values, |inside| scope.has(inside))
 }
 
@@ -75,9 +75,9 @@ fn differing(
     folder: &Utf8Path,
     values: &BTreeMap<String, String>,
     is_wanted: impl Fn(&str) -> bool,
-) -> Result<Vec<Differing>, Failure> {
+) -> Result<Vec<DriftedCopy>, Failure> {
     let mut others = Vec::new();
-    let all = copies::wanted(compiled).into_iter();
+    let all = copies::required_copies(compiled).into_iter();
     for (inside, wanted) in all.filter(|(inside, _)| is_wanted(inside)) {
         let (before, _) = parse(&read(&folder.join(&inside).join(".env"))?.unwrap_or_default());
         others.push((inside, wanted.others(&before, values)));

@@ -16,9 +16,9 @@ use lurus_spec::targets::hosts::Hosts;
 use super::advice::fetch_command;
 use super::backup::Backup;
 use super::distribute::copy;
-use super::file::{put, read};
+use super::file::{read, write_private};
 use super::guard::{self, unfinished};
-use super::hosts::{self, Ask, Unreachable};
+use super::hosts::{self, RunQuery, Unreachable};
 use super::provided::{self, FOLDER};
 use super::scope::{Scope, target_of};
 use super::tls::{self, Fetched, Store};
@@ -27,7 +27,7 @@ use crate::repo::sync::Lock;
 use crate::repo::workspace::Workspace;
 use crate::system::outcome::Failure;
 use crate::system::remote::each;
-use crate::system::terminal::{GOOD, WARNING, count, eprint, print};
+use crate::system::terminal::{SUCCESS, WARNING, count, eprint, print};
 
 /// Something that hosts have, and on which all that have it must agree.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -73,7 +73,7 @@ pub(super) fn fetch(
     workspace: &Workspace,
     compiled: &Compiled,
     unreachable: Unreachable,
-    ask: &Ask<'_>,
+    ask: &RunQuery<'_>,
 ) -> Result<(), Failure> {
     let cluster = &compiled.name;
     let Some(plan) = compiled.plans.get(Hosts.name()) else {
@@ -112,7 +112,7 @@ pub(super) fn fetch(
         )));
     }
     let items = agreed(cluster, had)?;
-    must_be_complete(workspace, compiled, &items, silent.into_keys())?;
+    ensure_complete(workspace, compiled, &items, silent.into_keys())?;
     if items.is_empty() {
         return Err(Failure::Machine(format!(
             "no host has secrets of {cluster}; if it has never run, `cargo xtask secrets {cluster}` creates them"
@@ -126,7 +126,7 @@ fn items(
     compiled: &Compiled,
     plan: &Plan,
     host: &str,
-    ask: &Ask<'_>,
+    ask: &RunQuery<'_>,
 ) -> Result<Vec<(Item, String)>, String> {
     // A line that fails without an error is explained by its last output, which must not be a secret.
     let line = Hosts::secret_files(plan, host);
@@ -135,7 +135,7 @@ fn items(
     ))?;
     let contents = answers(&answer).remove("contents").and_then(Result::ok);
     let contents = contents.ok_or("its files cannot be read")?;
-    let (mut items, wanted) = (Vec::new(), copies::wanted(compiled));
+    let (mut items, wanted) = (Vec::new(), copies::required_copies(compiled));
     for (hex, path) in contents.lines().filter_map(|line| line.split_once(' ')) {
         let text = || text(hex).ok_or_else(|| format!("its {path} is not UTF-8 text"));
         if let Some(item) = Item::at(path) {
@@ -146,7 +146,7 @@ fn items(
                 return Err(format!("in its .env, {problem}"));
             }
             for (variable, line) in store::values(found) {
-                let (name, value) = copies::read_back(&wanted, &variable, &line);
+                let (name, value) = copies::parse_line(&wanted, &variable, &line);
                 items.push((Item::Secret(name), value));
             }
         }
@@ -197,17 +197,17 @@ fn agreed(
 }
 
 /// Fails if only hosts that did not answer have a secret. The next command would invent its value.
-fn must_be_complete<'h>(
+fn ensure_complete<'h>(
     workspace: &Workspace,
     compiled: &Compiled,
     items: &BTreeMap<Item, String>,
-    silent: impl Iterator<Item = &'h str>,
+    unreachable: impl Iterator<Item = &'h str>,
 ) -> Result<(), Failure> {
     let (own, wanted) = (
         guard::values(workspace, compiled)?,
-        copies::wanted(compiled),
+        copies::required_copies(compiled),
     );
-    for host in silent {
+    for host in unreachable {
         let needed = wanted[&format!("{}/{host}", Hosts.name())].secrets();
         let lacked = needed.filter(|name| {
             !own.contains_key(*name) && !items.contains_key(&Item::Secret((*name).clone()))
@@ -239,7 +239,7 @@ fn write(
     let folder = workspace.generated.join(compiled.name.as_str());
     fs::create_dir_all(&folder)?;
     if compiled.known_as() != compiled.name.as_str() && !folder.join(".env").exists() {
-        lock.bring_along(compiled.known_as(), compiled.name.as_str())?;
+        lock.move_user_files(compiled.known_as(), compiled.name.as_str())?;
     }
     let (mut secrets, mut files) = (BTreeMap::new(), BTreeMap::new());
     let mut given = Vec::new();
@@ -258,23 +258,23 @@ fn write(
     for (path, text) in &given {
         backup.replace(&folder.join(path), text)?;
     }
-    let mut said = format!(
-        "{GOOD}fetched:{GOOD:#} {} and {} into {}\n",
+    let mut message = format!(
+        "{SUCCESS}fetched:{SUCCESS:#} {} and {} into {}\n",
         count(secrets.len(), "secret"),
         count(items.len() - secrets.len(), "certificate file"),
-        workspace.shown(&folder)
+        workspace.display_path(&folder)
     );
     if let Some(roots) = items.get(&Item::Ca) {
         let store = Store::of(workspace, &Hosts, plan);
         if !store.adopt(&Fetched { roots, files }, &backup)? {
-            said += &format!("  {}\n", store.without_key());
+            message += &format!("  {}\n", store.without_key());
         }
     }
     if let Some(kept) = backup.folder() {
-        let kept = workspace.shown(kept);
-        said += &format!("  the files that were replaced are in {kept}\n");
+        let kept = workspace.display_path(kept);
+        message += &format!("  the files that were replaced are in {kept}\n");
     }
-    print(&said)?;
+    print(&message)?;
     provided::provide(workspace, compiled, &folder, is_for_hosts)?;
     if tls::has_ca(&folder)? {
         tls::provide_for(workspace, compiled, is_for_hosts)?;
@@ -296,7 +296,7 @@ fn write_secrets(
     if !problems.is_empty() {
         return Err(Failure::Machine(format!(
             "nothing was fetched, because {} cannot be used:\n  {}",
-            workspace.shown(&path),
+            workspace.display_path(&path),
             problems.join("\n  ")
         )));
     }
@@ -314,6 +314,6 @@ fn write_secrets(
             replaced.join(", ")
         ));
     }
-    put(&path, &text)?;
+    write_private(&path, &text)?;
     Ok(values)
 }

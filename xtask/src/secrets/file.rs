@@ -28,12 +28,12 @@ pub(super) fn read(path: &Utf8Path) -> Result<Option<String>, Failure> {
 }
 
 /// Writes a text to a file that only its owner can read, in one step; returns whether the text changed. A link stays a link.
-pub(super) fn put(path: &Utf8Path, text: &str) -> Result<bool, Failure> {
-    put_bytes(path, text.as_bytes())
+pub(super) fn write_private(path: &Utf8Path, text: &str) -> Result<bool, Failure> {
+    write_private_bytes(path, text.as_bytes())
 }
 
 /// The same for any content.
-pub(super) fn put_bytes(path: &Utf8Path, bytes: &[u8]) -> Result<bool, Failure> {
+pub(super) fn write_private_bytes(path: &Utf8Path, bytes: &[u8]) -> Result<bool, Failure> {
     let path = &path.canonicalize_utf8().unwrap_or_else(|_| path.to_owned());
     if path.exists() && fs::read(path)? == bytes {
         if fs::metadata(path)?.permissions().mode() & 0o777 != 0o600 {

@@ -12,7 +12,7 @@ use lurus_spec::file_tree::digest;
 
 use super::advice::fetch_command;
 use super::declared::declared;
-use super::file::{parent, put, read, remove_with_folders};
+use super::file::{parent, read, remove_with_folders, write_private};
 use super::provided::{FOLDER, make_private};
 use super::scope::Scope;
 use super::{copies, guard, tls};
@@ -44,7 +44,7 @@ pub(crate) struct Fingerprint<'a> {
     compiled: &'a Compiled,
     values: BTreeMap<String, String>,
     /// The CA certificate of each target that needs one.
-    authorities: BTreeMap<&'static str, Option<String>>,
+    cas: BTreeMap<&'static str, Option<String>>,
     recorded: BTreeSet<Line>,
     noted: BTreeSet<Line>,
 }
@@ -52,13 +52,13 @@ pub(crate) struct Fingerprint<'a> {
 impl<'a> Fingerprint<'a> {
     pub(crate) fn read(workspace: &'a Workspace, compiled: &'a Compiled) -> Result<Self, Failure> {
         let folder = guard::folder(workspace, compiled);
-        let mut authorities = BTreeMap::new();
+        let mut cas = BTreeMap::new();
         for files in tls::sealed_files(workspace, compiled) {
-            authorities.insert(files.store.target, read(&folder.join(&files.ca))?);
+            cas.insert(files.store.target, read(&folder.join(&files.ca))?);
         }
         let values = guard::values(workspace, compiled)?;
         // A clone that has lost its values is no better than a new one.
-        let mut copies = copies::wanted(compiled).into_keys();
+        let mut copies = copies::required_copies(compiled).into_keys();
         let has_copies = copies.any(|inside| {
             Scope::Deployed.has(&inside) && folder.join(inside).join(".env").exists()
         });
@@ -69,14 +69,14 @@ impl<'a> Fingerprint<'a> {
             workspace,
             compiled,
             values,
-            authorities,
+            cas,
             recorded: parse(&read(&path(workspace, compiled))?.unwrap_or_default()),
             noted,
         })
     }
 
     /// Fails if the cluster has secrets for this target that this clone never had.
-    pub(crate) fn must_match(&self, on: Option<On>) -> Result<(), Failure> {
+    pub(crate) fn ensure_matches(&self, on: Option<On>) -> Result<(), Failure> {
         let is_needed = |line: &&Line| {
             line.subject == PASSWORDS || on.is_none_or(|on| on.name() == line.subject)
         };
@@ -93,16 +93,16 @@ impl<'a> Fingerprint<'a> {
             "{} has {} that this clone lacks, according to {}",
             self.compiled.name,
             foreign.join(" and "),
-            self.shown()
+            self.display_path()
         )))
     }
 
     /// Fails if a cluster without a fingerprint may run on Kubernetes, and this clone has none of its secrets. Hosts refuse other secrets
     /// by themselves, whereas `kubectl` and Flux overwrite them. COMPAT(0.6.0): a running cluster may have no fingerprint.
-    pub(super) fn must_be_first(&self) -> Result<(), Failure> {
+    pub(super) fn ensure_first(&self) -> Result<(), Failure> {
         let cluster = &self.compiled.name;
         let is_first = self.recorded.is_empty()
-            && self.own().all(|line| line.subject != PASSWORDS)
+            && self.local_lines().all(|line| line.subject != PASSWORDS)
             && self.compiled.plans.contains_key(On::K3s.name());
         let folder = self.workspace.generated.join(cluster.as_str());
         let manifests = folder.join(On::K3s.name());
@@ -110,7 +110,7 @@ impl<'a> Fingerprint<'a> {
         if is_first && is_in_git() && may_be_shared(&manifests) {
             return Err(self.refusal(&format!(
                 "{cluster} may already run on Kubernetes: other clones can have its manifests, and {} is missing",
-                self.shown()
+                self.display_path()
             )));
         }
         Ok(())
@@ -130,7 +130,10 @@ impl<'a> Fingerprint<'a> {
             return Ok(());
         }
         let foreign = BTreeSet::from_iter(self.foreign().map(|line| line.subject.as_str()));
-        let own = Vec::from_iter(self.own().filter(|line| !foreign.contains(&*line.subject)));
+        let own = Vec::from_iter(
+            self.local_lines()
+                .filter(|line| !foreign.contains(&*line.subject)),
+        );
         let (replaced, kept): (Vec<&Line>, Vec<&Line>) = (self.recorded.iter())
             .partition(|line| own.iter().any(|new| new.subject == line.subject));
         if own.is_empty() {
@@ -139,7 +142,7 @@ impl<'a> Fingerprint<'a> {
         let provided = guard::folder(self.workspace, self.compiled).join(FOLDER);
         make_private(&provided, &provided)?;
         let noted = self.noted.iter().chain(replaced).chain(&own);
-        put(&provided.join(NOTE), &text(noted))?;
+        write_private(&provided.join(NOTE), &text(noted))?;
         let lines = BTreeSet::from_iter(kept.into_iter().chain(&own));
         if lines.iter().copied().ne(&self.recorded) {
             let path = path(self.workspace, self.compiled);
@@ -147,18 +150,18 @@ impl<'a> Fingerprint<'a> {
             fs::write(path, format!("{HEADER}{}", text(lines)))?;
             eprint(&format!(
                 "{WARNING}commit{WARNING:#} {}: it keeps other clones from replacing these secrets\n",
-                self.shown()
+                self.display_path()
             ));
         }
         Ok(())
     }
 
     /// The lines of what this clone has.
-    fn own(&self) -> impl Iterator<Item = Line> {
+    fn local_lines(&self) -> impl Iterator<Item = Line> {
         let mut secrets = declared(self.compiled, Scope::Deployed);
         secrets.retain(|name, secret| secret.given.is_none() && self.values.contains_key(name));
         let names = Vec::from_iter(secrets.into_keys());
-        let authorities = self.authorities.keys();
+        let authorities = self.cas.keys();
         let authorities = authorities.filter_map(|target| self.line(target, &[]));
         self.line(PASSWORDS, &names).into_iter().chain(authorities)
     }
@@ -171,7 +174,7 @@ impl<'a> Fingerprint<'a> {
                 let values = names.iter().map(|name| self.values.get(name).cloned());
                 values.collect::<Option<Vec<_>>>()?.join("\n")
             }
-            target => String::from_iter(self.authorities.get(target)?.as_ref()?.split_whitespace()),
+            target => String::from_iter(self.cas.get(target)?.as_ref()?.split_whitespace()),
         };
         Some(Line {
             subject: subject.to_owned(),
@@ -183,7 +186,7 @@ impl<'a> Fingerprint<'a> {
     /// The recorded lines that the description needs, and that this clone has never matched.
     fn foreign(&self) -> impl Iterator<Item = &Line> {
         self.recorded.iter().filter(|line| {
-            (line.subject == PASSWORDS || self.authorities.contains_key(line.subject.as_str()))
+            (line.subject == PASSWORDS || self.cas.contains_key(line.subject.as_str()))
                 && !self.noted.contains(line)
                 && self.line(&line.subject, &line.names).as_ref() != Some(line)
         })
@@ -205,7 +208,7 @@ impl<'a> Fingerprint<'a> {
         ))
     }
 
-    fn shown(&self) -> String {
+    fn display_path(&self) -> String {
         format!("secrets/{}.fingerprint", self.compiled.known_as())
     }
 }

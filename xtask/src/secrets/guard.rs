@@ -12,7 +12,7 @@ use super::advice::fetch_command;
 use super::declared::{by_rollout, declared, stepwise};
 use super::distribute::others;
 use super::file::read;
-use super::hosts::{self, Ask, Unreachable};
+use super::hosts::{self, RunQuery, Unreachable};
 use super::scope::{Scope, target_of};
 use super::{copies, store, tls};
 use crate::observe::drift::line_digests;
@@ -24,7 +24,7 @@ use crate::system::target::On;
 
 /// What this machine would have to create for the hosts of a cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Lacks {
+pub(crate) struct MissingSecrets {
     /// The variables of generated secrets without a value.
     pub(crate) secrets: BTreeSet<String>,
     /// Whether members need certificates, and there is no CA. A CA without its key is not missing.
@@ -32,14 +32,17 @@ pub(crate) struct Lacks {
 }
 
 /// What this machine lacks; nothing if the cluster is not described for hosts.
-pub(crate) fn lacks(workspace: &Workspace, compiled: &Compiled) -> Result<Lacks, Failure> {
+pub(crate) fn missing_secrets(
+    workspace: &Workspace,
+    compiled: &Compiled,
+) -> Result<MissingSecrets, Failure> {
     let Some(plan) = compiled.plans.get(Hosts.name()) else {
-        return Ok(Lacks::default());
+        return Ok(MissingSecrets::default());
     };
     let values = values(workspace, compiled)?;
     let generated = plan.secrets.iter().filter(|secret| secret.given.is_none());
     let names = generated.map(|secret| secret.name.env_name().to_string());
-    Ok(Lacks {
+    Ok(MissingSecrets {
         secrets: names.filter(|name| !values.contains_key(name)).collect(),
         ca: !holders(&Hosts, plan).is_empty() && !tls::has_ca(&folder(workspace, compiled))?,
     })
@@ -79,7 +82,7 @@ pub(crate) fn edited(
         &values,
     )?;
     copies.retain(|(inside, _)| target_of(inside) == Hosts.name());
-    let (wanted, mut edited) = (copies::wanted(compiled), BTreeMap::new());
+    let (wanted, mut edited) = (copies::required_copies(compiled), BTreeMap::new());
     for (inside, others) in copies {
         for (name, value) in others {
             let lines = line_digests(&wanted[&inside].text(&[(name.clone(), value)].into()));
@@ -92,9 +95,9 @@ pub(crate) fn edited(
 /// The folder with the secrets. After a rename that came with another person's commit, it has the old name.
 pub(super) fn folder(workspace: &Workspace, compiled: &Compiled) -> Utf8PathBuf {
     let own = workspace.generated.join(compiled.name.as_str());
-    let former = workspace.generated.join(compiled.known_as());
-    match !own.join(".env").exists() && former.join(".env").exists() {
-        true => former,
+    let previous = workspace.generated.join(compiled.known_as());
+    match !own.join(".env").exists() && previous.join(".env").exists() {
+        true => previous,
         false => own,
     }
 }
@@ -110,32 +113,35 @@ pub(crate) fn values(
 
 /// Fails if this clone has no secrets or no CA for the hosts, and one of them shows that the cluster has some. Only hosts whose keys
 /// ssh knows are asked: no other can answer without a prompt, and so a cluster that is only an example contacts nobody.
-pub(super) fn must_not_run(
+pub(super) fn ensure_never_deployed(
     workspace: &Workspace,
     compiled: &Compiled,
     unreachable: Unreachable,
-    ask: &Ask<'_>,
+    ask: &RunQuery<'_>,
 ) -> Result<(), Failure> {
     let Some(plan) = compiled.plans.get(Hosts.name()) else {
         return Ok(());
     };
-    let (lacks, values) = (lacks(workspace, compiled)?, values(workspace, compiled)?);
+    let (lacks, values) = (
+        missing_secrets(workspace, compiled)?,
+        values(workspace, compiled)?,
+    );
     let generated = plan.secrets.iter().filter(|secret| secret.given.is_none());
     let lacks_all = !lacks.secrets.is_empty() && lacks.secrets.len() == generated.count();
     let has_none = lacks_all && values.is_empty();
     if !lacks_all && !lacks.ca {
         return Ok(());
     }
-    let (hosts, wanted) = (hosts::names(plan), copies::wanted(compiled));
-    let asked = each(&hosts, |host| match hosts::is_known(host, ask) {
+    let (hosts, wanted) = (hosts::names(plan), copies::required_copies(compiled));
+    let answers = each(&hosts, |host| match hosts::is_known(host, ask) {
         Ok(is_known) => is_known.then(|| {
-            Observer::through(plan, On::Hosts, ask)
+            Observer::with_runner(plan, On::Hosts, ask)
                 .facts(host, &[Topic::Containers, Topic::Digests])
         }),
         Err(why) => Some(Err(why)),
     });
     let (mut running, mut silent) = (Vec::new(), String::new());
-    for (host, answer) in hosts.iter().zip(asked) {
+    for (host, answer) in hosts.iter().zip(answers) {
         let facts = match answer {
             None => continue,
             Some(Ok(facts)) => facts,

@@ -8,7 +8,7 @@ use lurus_spec::plan::Plan;
 use lurus_spec::plan::Platform as _;
 use lurus_spec::targets::hosts::Hosts;
 
-pub(super) use crate::backend::runtime::Ask;
+pub(super) use crate::backend::runtime::RunQuery;
 use crate::system::remote;
 
 /// What a host that does not answer means for a command.
@@ -18,7 +18,7 @@ pub(crate) enum Unreachable {
     Ignored,
 }
 
-/// The [`Ask`] of commands, which reaches hosts as the inventory says.
+/// The [`RunQuery`] of commands, which reaches hosts as the inventory says.
 pub(super) fn ask(compiled: &Compiled) -> impl Fn(&str) -> Result<String, String> + Sync {
     let plan = compiled.plans.get(Hosts.name());
     let ssh = plan.map_or_default(remote::ssh_function);
@@ -33,7 +33,7 @@ pub(super) fn names(plan: &Plan) -> Vec<&str> {
 }
 
 /// Whether ssh has the key of a host, or why it cannot tell. This opens no connection, and is false on a machine without ssh.
-pub(crate) fn is_known(host: &str, ask: &Ask<'_>) -> Result<bool, String> {
+pub(crate) fn is_known(host: &str, ask: &RunQuery<'_>) -> Result<bool, String> {
     let config = ask(&format!("ssh -G {host} || [ $? = 127 ]"))?;
     let option = |name: &str| {
         let mut options = config.lines().filter_map(|line| line.split_once(' '));

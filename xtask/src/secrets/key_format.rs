@@ -3,17 +3,17 @@
 use base64::alphabet::{STANDARD, URL_SAFE};
 use base64::engine::general_purpose::{GeneralPurpose, PAD};
 use base64::prelude::{BASE64_STANDARD, BASE64_URL_SAFE, Engine as _};
-use lurus_spec::model::KeyForm;
+use lurus_spec::model::KeyFormat;
 
 use crate::system::outcome::Failure;
 
 /// A key from the random source of the system.
-pub(super) fn generate(form: KeyForm) -> Result<String, Failure> {
+pub(super) fn generate(form: KeyFormat) -> Result<String, Failure> {
     match form {
-        KeyForm::Hex(digits) => characters(digits, |c| matches!(c, b'0'..=b'9' | b'a'..=b'f')),
-        KeyForm::Alphanumeric(length) => characters(length, u8::is_ascii_alphanumeric),
-        KeyForm::Base64(length) => Ok(BASE64_STANDARD.encode(bytes(length)?)),
-        KeyForm::Base64Url(length) => Ok(BASE64_URL_SAFE.encode(bytes(length)?)),
+        KeyFormat::Hex(digits) => characters(digits, |c| matches!(c, b'0'..=b'9' | b'a'..=b'f')),
+        KeyFormat::Alphanumeric(length) => characters(length, u8::is_ascii_alphanumeric),
+        KeyFormat::Base64(length) => Ok(BASE64_STANDARD.encode(bytes(length)?)),
+        KeyFormat::Base64Url(length) => Ok(BASE64_URL_SAFE.encode(bytes(length)?)),
     }
 }
 
@@ -36,7 +36,7 @@ fn characters(length: usize, is_allowed: fn(&u8) -> bool) -> Result<String, Fail
 }
 
 /// Whether a value has this form. Hex digits may be capitals.
-pub(super) fn has_form(value: &str, form: KeyForm) -> bool {
+pub(super) fn has_form(value: &str, form: KeyFormat) -> bool {
     let consists_of = |length, is_allowed: fn(&u8) -> bool| {
         value.len() == length && value.as_bytes().iter().all(is_allowed)
     };
@@ -46,19 +46,19 @@ pub(super) fn has_form(value: &str, form: KeyForm) -> bool {
         engine.decode(value).is_ok_and(|key| key.len() == length)
     };
     match form {
-        KeyForm::Hex(digits) => consists_of(digits, u8::is_ascii_hexdigit),
-        KeyForm::Alphanumeric(length) => consists_of(length, u8::is_ascii_alphanumeric),
-        KeyForm::Base64(length) => decodes_to(length, &STANDARD),
-        KeyForm::Base64Url(length) => decodes_to(length, &URL_SAFE),
+        KeyFormat::Hex(digits) => consists_of(digits, u8::is_ascii_hexdigit),
+        KeyFormat::Alphanumeric(length) => consists_of(length, u8::is_ascii_alphanumeric),
+        KeyFormat::Base64(length) => decodes_to(length, &STANDARD),
+        KeyFormat::Base64Url(length) => decodes_to(length, &URL_SAFE),
     }
 }
 
 /// The length of a generated value: 43 random characters of 62 are 256 bits.
-pub(super) const MADE: usize = 43;
+pub(super) const GENERATED_LENGTH: usize = 43;
 
 /// A new value for a secret of this form; of letters and digits if it has none.
-pub(super) fn random(form: Option<KeyForm>) -> Result<String, Failure> {
-    generate(form.unwrap_or(KeyForm::Alphanumeric(MADE)))
+pub(super) fn random(form: Option<KeyFormat>) -> Result<String, Failure> {
+    generate(form.unwrap_or(KeyFormat::Alphanumeric(GENERATED_LENGTH)))
 }
 
 #[cfg(test)]
@@ -68,11 +68,11 @@ mod tests {
     #[test]
     fn keys_have_their_form_and_no_other() {
         let forms = [
-            (KeyForm::Hex(64), 64),
-            (KeyForm::Alphanumeric(50), 50),
-            (KeyForm::Base64(16), 24),
-            (KeyForm::Base64Url(32), 44),
-            (KeyForm::Base64(72), 96),
+            (KeyFormat::Hex(64), 64),
+            (KeyFormat::Alphanumeric(50), 50),
+            (KeyFormat::Base64(16), 24),
+            (KeyFormat::Base64Url(32), 44),
+            (KeyFormat::Base64(72), 96),
         ];
         for (form, length) in forms {
             let key = generate(form).unwrap();
@@ -81,15 +81,15 @@ mod tests {
                 assert_eq!(has_form(&key, other), other == form, "{key}: {other}");
             }
         }
-        assert!(has_form(&"AB".repeat(16), KeyForm::Hex(32)));
-        assert!(!has_form(&"ag".repeat(16), KeyForm::Hex(32)));
+        assert!(has_form(&"AB".repeat(16), KeyFormat::Hex(32)));
+        assert!(!has_form(&"ag".repeat(16), KeyFormat::Hex(32)));
     }
 
     #[test]
     fn base64_has_no_stray_bits() {
         for (bytes, ends) in [(16, "AQgw"), (32, "AEIMQUYcgkosw048")] {
             for _ in 0..100 {
-                let key = generate(KeyForm::Base64(bytes)).unwrap();
+                let key = generate(KeyFormat::Base64(bytes)).unwrap();
                 let last = key.trim_end_matches('=').chars().last().unwrap();
                 assert!(ends.contains(last), "{key}");
             }

@@ -40,7 +40,7 @@ pub(crate) fn list<'c>(
         let path = path(workspace);
         return Err(Failure::Machine(format!(
             "{}: {problem}",
-            workspace.shown(&path)
+            workspace.display_path(&path)
         )));
     }
     let (values, olds) = (store::values(found), store::olds(&text));

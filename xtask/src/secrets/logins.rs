@@ -15,13 +15,14 @@ fn variable(name: &str) -> Option<String> {
 /// Whether a secret is such a token.
 pub(super) fn is_external(compiled: &Compiled, secret: &Secret) -> bool {
     let logins = compiled.plans.values().flat_map(|plan| &plan.logins);
-    let own = logins.filter(|login| login.password == secret.name);
-    own.flat_map(|login| login.variables())
+    let matching_logins = logins.filter(|login| login.password == secret.name);
+    matching_logins
+        .flat_map(|login| login.variables())
         .any(|name| variable(&name).is_some())
 }
 
 /// Runs each command once, so that one which fails stops a rollout before its first step.
-pub(crate) fn must_work(plan: &Plan) -> Result<(), Failure> {
+pub(crate) fn ensure_commands_work(plan: &Plan) -> Result<(), Failure> {
     for login in &plan.logins {
         let [direct, command] = login.variables();
         let (source, token) = match (variable(&direct), variable(&command)) {

@@ -11,9 +11,9 @@ use lurus_spec::targets::local::Local;
 
 use super::copies;
 use super::declared::declared;
-use super::file::{parent, put, read};
+use super::file::{parent, read, write_private};
 use super::scope::Scope;
-use super::store::{self, begun, ended, olds, parse, with_value};
+use super::store::{self, ended, olds, parse, with_pending, with_value};
 use crate::repo::workspace::Workspace;
 use crate::system::outcome::Failure;
 use crate::system::terminal::count;
@@ -28,16 +28,16 @@ pub(super) fn separate(compiled: &Compiled, folder: &Utf8Path) -> Result<(), Fai
         return Ok(());
     };
     let [local, deployed] = [Scope::Local, Scope::Deployed].map(|scope| declared(compiled, scope));
-    let wanted = copies::wanted(compiled);
+    let wanted = copies::required_copies(compiled);
     let lines = store::values(parse(&copy).0).into_iter();
-    let values = lines.map(|(variable, line)| copies::read_back(&wanted, &variable, &line));
+    let values = lines.map(|(variable, line)| copies::parse_line(&wanted, &variable, &line));
     // What only other targets declare, such as the key of a bucket, stays with them.
     let values =
         values.filter(|(name, _)| local.contains_key(name) || !deployed.contains_key(name));
     let values: BTreeMap<String, String> = values.collect();
-    let mut own = store::header(&compiled.name, Scope::Local);
+    let mut header = store::header(&compiled.name, Scope::Local);
     for (name, value) in &values {
-        own = with_value(&own, name, value);
+        header = with_value(&header, name, value);
     }
 
     let before = read(&shared_path)?.unwrap_or_default();
@@ -47,14 +47,14 @@ pub(super) fn separate(compiled: &Compiled, folder: &Utf8Path) -> Result<(), Fai
             .get(&name)
             .filter(|_| old.target() == Local.name())
         {
-            own = begun(&with_value(&own, &name, new), &name, new, &old);
+            header = with_pending(&with_value(&header, &name, new), &name, new, &old);
             shared = ended(&shared, &name, true);
         }
     }
     fs::create_dir_all(parent(&own_path))?;
-    put(&own_path, &own)?;
+    write_private(&own_path, &header)?;
     if shared != before {
-        put(&shared_path, &shared)?;
+        write_private(&shared_path, &shared)?;
     }
     Ok(())
 }
@@ -82,9 +82,9 @@ pub(super) fn still_shared(
         format!(
             "`local` still shares {} with production ({}), because its volumes may need them\nto give it its own, run `cargo xtask secrets rotate {cluster} --on local` while it runs, and then the commands that it prints for keys\nif you do not need its data, run `cargo xtask down {cluster} --volumes` instead, and delete {} and {}",
             count(same, "secret"),
-            workspace.shown(&shared),
-            workspace.shown(&own),
-            workspace.shown(&folder.join(Local.name()).join(".env"))
+            workspace.display_path(&shared),
+            workspace.display_path(&own),
+            workspace.display_path(&folder.join(Local.name()).join(".env"))
         )
     })
 }

@@ -4,9 +4,9 @@
 use std::collections::BTreeSet;
 
 use lurus_spec::Compiled;
-use lurus_spec::plan::{Spelling, Text};
+use lurus_spec::plan::{SecretEncoding, Text};
 
-use super::store::Found;
+use super::store::StoreEntries;
 
 pub(super) const MARK: &str = "@lines:";
 
@@ -19,21 +19,21 @@ pub(super) fn escaped(text: &str) -> String {
 }
 
 /// Refuses such values where a program would get them escaped.
-pub(super) fn judge(found: &Found, compiled: &Compiled) -> Vec<String> {
+pub(super) fn validate(found: &StoreEntries, compiled: &Compiled) -> Vec<String> {
     let workloads = compiled.plans.values().flat_map(|plan| &plan.workloads);
     let mut escaped_in = BTreeSet::new();
     for workload in workloads {
         let in_files = workload.file_secrets.values().flat_map(Text::secrets);
-        let in_urls = in_files.filter(|(_, spelling)| *spelling != Spelling::Plain);
+        let in_urls = in_files.filter(|(_, spelling)| *spelling != SecretEncoding::Plain);
         let secrets = workload.env.values().flat_map(Text::secrets).chain(in_urls);
         escaped_in.extend(secrets.map(|(name, _)| name.env_name().to_string()));
     }
     let logins = compiled.plans.values().flat_map(|plan| &plan.logins);
     escaped_in.extend(logins.map(|login| login.password.env_name().to_string()));
-    let wrong = found
+    let mismatched = found
         .iter()
         .filter(|(name, (value, _))| value.starts_with(MARK) && escaped_in.contains(*name));
-    let problems = wrong.map(|(name, (_, line))| {
+    let problems = mismatched.map(|(name, (_, line))| {
         let secret = name.to_lowercase().replace('_', "-");
         format!(
             "line {line}: the value of {name} has several lines, which only a file can hold; \
@@ -54,8 +54,9 @@ mod tests {
     fn only_a_file_takes_several_lines() {
         let value = escaped("-----A-----\r\n100% %0A &\n");
         assert_eq!(value, "@lines:-----A-----%0D%0A100%25 %250A &%0A");
-        let found =
-            Found::from(["IN_FILE", "IN_BOTH"].map(|name| (name.to_owned(), (value.clone(), 1))));
+        let found = StoreEntries::from(
+            ["IN_FILE", "IN_BOTH"].map(|name| (name.to_owned(), (value.clone(), 1))),
+        );
         let described = edited(|mut cluster| {
             cluster.secret("in-file");
             cluster.secret("in-both");
@@ -69,7 +70,7 @@ mod tests {
             cluster.survives.clear();
             cluster
         });
-        let problems = judge(&found, &described.compiled[0]);
+        let problems = validate(&found, &described.compiled[0]);
         assert!(
             matches!(&problems[..], [only] if only.contains("IN_BOTH")),
             "{problems:?}"

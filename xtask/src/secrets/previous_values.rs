@@ -13,9 +13,9 @@ use lurus_spec::targets::hosts::Hosts;
 use super::copies::{self, Copy};
 use super::declared::by_rollout;
 use super::distribute::{copy, others};
-use super::file::{put, read};
+use super::file::{read, write_private};
 use super::scope::Scope;
-use super::store::{self, earlier, olds, parse, with_earlier};
+use super::store::{self, olds, parse, previous_values, with_replaced};
 use crate::observe::drift::line_digests;
 use crate::repo::workspace::Workspace;
 use crate::system::outcome::Failure;
@@ -31,7 +31,7 @@ pub(super) fn noted(
     let copies = others(compiled, Scope::Deployed, folder, &values)?.into_iter();
     for (name, value) in copies.flat_map(|(_, others)| others) {
         if is_wanted(&name) && !rotating.contains_key(&name) {
-            text = with_earlier(&text, &name, &value);
+            text = with_replaced(&text, &name, &value);
         }
     }
     Ok(text)
@@ -44,7 +44,7 @@ pub(super) fn catch_up(compiled: &Compiled, folder: &Utf8Path) -> Result<(), Fai
         return Ok(());
     };
     let text = noted(compiled, folder, text, |name| names.contains(name))?;
-    put(&path, &text)?;
+    write_private(&path, &text)?;
     let is_wanted =
         |inside: &str| Scope::Deployed.has(inside) && folder.join(inside).join(".env").exists();
     copy(
@@ -65,12 +65,14 @@ pub(super) fn recognized(
 ) -> BTreeMap<String, String> {
     let values = store::values(parse(text).0);
     let known = values.iter().filter_map(|(name, now)| {
-        let value = earlier(text, name).chain([now.as_str()]).find(|value| {
-            let lines = line_digests(&copy.text(&[(name.clone(), (*value).to_owned())].into()));
-            lines
-                .iter()
-                .any(|(variable, digest)| digests.get(variable) == Some(digest))
-        });
+        let value = previous_values(text, name)
+            .chain([now.as_str()])
+            .find(|value| {
+                let lines = line_digests(&copy.text(&[(name.clone(), (*value).to_owned())].into()));
+                lines
+                    .iter()
+                    .any(|(variable, digest)| digests.get(variable) == Some(digest))
+            });
         Some((name.clone(), value?.to_owned()))
     });
     known.collect()
@@ -85,7 +87,7 @@ pub(crate) fn outdated(
 ) -> Result<BTreeSet<String>, Failure> {
     let folder = workspace.generated.join(compiled.name.as_str());
     let text = read(&Scope::Deployed.store(&folder))?.unwrap_or_default();
-    let copy = copies::wanted(compiled)
+    let copy = copies::required_copies(compiled)
         .remove(&format!("{}/{host}", Hosts.name()))
         .unwrap_or_default();
     let (values, names) = (store::values(parse(&text).0), by_rollout(compiled));

@@ -42,20 +42,20 @@ pub(crate) fn provide(
 ) -> Result<Vec<Utf8PathBuf>, Failure> {
     let mut written = Vec::new();
     let mut is_refused = false;
-    for (name, (content, mut places)) in wanted(compiled) {
+    for (name, (content, mut places)) in required_contents(compiled) {
         places.retain(|place| is_wanted(place));
         let store = folder.join(FOLDER).join(name);
-        let mut given = given(&store, content);
+        let mut provided = is_provided(&store, content);
         let is_issued = is_issued(compiled, name);
-        if given && !is_fit(workspace, &store, content)? {
+        if provided && !is_fit(workspace, &store, content)? {
             if !is_issued {
                 is_refused = true;
                 continue;
             }
-            given = false;
+            provided = false;
             eprint(&format!(
                 "{} is ignored, and can be deleted: the hosts order this certificate\n",
-                workspace.shown(&store)
+                workspace.display_path(&store)
             ));
         }
         // The hosts' containers mount the folder, even while it is empty.
@@ -65,12 +65,12 @@ pub(crate) fn provide(
         }
         for place in places
             .iter()
-            .filter(|place| given || *place == Local.name())
+            .filter(|place| provided || *place == Local.name())
         {
             let private = folder.join(place).join(FOLDER);
             let copy = private.join(name);
             make_private(&private, &copy)?;
-            let changed = match given {
+            let changed = match provided {
                 true => copy_files(&store, &copy, content)?,
                 false => self_signed(&copy, content)?,
             };
@@ -79,12 +79,12 @@ pub(crate) fn provide(
             }
         }
         let on_hosts = places.iter().any(|place| place != Local.name());
-        if on_hosts && !given && !is_issued {
+        if on_hosts && !provided && !is_issued {
             eprint(&format!(
                 "{WARNING}warning:{WARNING:#} there is no certificate `{}` for the hosts: put {} into {}, and run the command again; if the hosts have it already, run `{}`\n",
                 name,
                 content.files().join(" and "),
-                workspace.shown(&store),
+                workspace.display_path(&store),
                 fetch_command(&compiled.name),
             ));
         }
@@ -102,10 +102,10 @@ pub(super) fn is_issued(compiled: &Compiled, name: &str) -> bool {
 
 /// Updates the hosts' copies without checking the certificates: an expired one must not stop `status`.
 pub(super) fn distribute(compiled: &Compiled, folder: &Utf8Path) -> Result<(), Failure> {
-    for (name, (content, mut places)) in wanted(compiled) {
+    for (name, (content, mut places)) in required_contents(compiled) {
         let store = folder.join(FOLDER).join(name);
         places.remove(Local.name());
-        for place in places.iter().filter(|_| given(&store, content)) {
+        for place in places.iter().filter(|_| is_provided(&store, content)) {
             let private = folder.join(place).join(FOLDER);
             make_private(&private, &private.join(name))?;
             copy_files(&store, &private.join(name), content)?;
@@ -116,36 +116,45 @@ pub(super) fn distribute(compiled: &Compiled, folder: &Utf8Path) -> Result<(), F
 
 /// Whether servers can use the certificate in the store. Prints what its owner should know.
 fn is_fit(workspace: &Workspace, store: &Utf8Path, content: &Content) -> Result<bool, Failure> {
-    let shown = workspace.shown(store);
+    let display_path = workspace.display_path(store);
     let (chain, key) = (
         fs::read(store.join(Content::CHAIN))?,
         fs::read(store.join(Content::KEY))?,
     );
     let file = |name, bytes| File { name, bytes };
     let (chain, key) = (file(Content::CHAIN, &*chain), file(Content::KEY, &*key));
-    let looked = match certificate::look(chain, key, &names(content), certificate::now()) {
+    let looked = match certificate::inspect_certificate(
+        chain,
+        key,
+        &names(content),
+        certificate::now(),
+    ) {
         Ok(looked) => looked,
         Err(error) => {
             eprint(&format!(
-                "{WARNING}warning:{WARNING:#} the certificate in {shown} was not checked: cannot run `openssl`: {error}\n"
+                "{WARNING}warning:{WARNING:#} the certificate in {display_path} was not checked: cannot run `openssl`: {error}\n"
             ));
             return Ok(true);
         }
     };
     for why in &looked.refused {
-        eprint(&format!("{ERROR}error:{ERROR:#} {shown}: {why}\n"));
+        eprint(&format!("{ERROR}error:{ERROR:#} {display_path}: {why}\n"));
     }
     for why in &looked.warnings {
-        eprint(&format!("{WARNING}warning:{WARNING:#} {shown}: {why}\n"));
+        eprint(&format!(
+            "{WARNING}warning:{WARNING:#} {display_path}: {why}\n"
+        ));
     }
-    if let Some(day) = &looked.ends {
-        eprint(&format!("{shown}: the certificate is valid until {day}\n"));
+    if let Some(day) = &looked.expires_on {
+        eprint(&format!(
+            "{display_path}: the certificate is valid until {day}\n"
+        ));
     }
     Ok(looked.refused.is_empty())
 }
 
 /// The content that is provided under each name, and the folders of the projects that read it.
-fn wanted(compiled: &Compiled) -> BTreeMap<&str, (&Content, BTreeSet<String>)> {
+fn required_contents(compiled: &Compiled) -> BTreeMap<&str, (&Content, BTreeSet<String>)> {
     let mut wanted = BTreeMap::new();
     for target in TARGETS {
         let plan = compiled.plans.get(target.name());
@@ -168,7 +177,7 @@ fn wanted(compiled: &Compiled) -> BTreeMap<&str, (&Content, BTreeSet<String>)> {
 }
 
 /// Whether the operator put every file into the store.
-fn given(store: &Utf8Path, content: &Content) -> bool {
+fn is_provided(store: &Utf8Path, content: &Content) -> bool {
     content
         .files()
         .iter()
@@ -188,7 +197,7 @@ pub(super) fn make_private(private: &Utf8Path, inner: &Utf8Path) -> Result<(), F
 fn copy_files(from: &Utf8Path, to: &Utf8Path, content: &Content) -> Result<bool, Failure> {
     let mut changed = false;
     for file in content.files() {
-        changed |= put_readable(&to.join(file), &fs::read(from.join(file))?)?;
+        changed |= write_readable(&to.join(file), &fs::read(from.join(file))?)?;
     }
     if to.join(SELF_SIGNED).exists() {
         fs::remove_file(to.join(SELF_SIGNED))?;
@@ -197,7 +206,7 @@ fn copy_files(from: &Utf8Path, to: &Utf8Path, content: &Content) -> Result<bool,
 }
 
 /// Replaces a file in one step, with one that every user of a container can read; returns whether it differed.
-pub(super) fn put_readable(path: &Utf8Path, bytes: &[u8]) -> Result<bool, Failure> {
+pub(super) fn write_readable(path: &Utf8Path, bytes: &[u8]) -> Result<bool, Failure> {
     if fs::read(path).is_ok_and(|there| there == bytes) {
         return Ok(false);
     }
@@ -215,7 +224,7 @@ fn self_signed(folder: &Utf8Path, content: &Content) -> Result<bool, Failure> {
     let said = format!("{}\n", names.join("\n"));
     let note = folder.join(SELF_SIGNED);
     let ours = fs::read_to_string(&note).ok();
-    if given(folder, content) && ours.as_ref().is_none_or(|ours| *ours == said) {
+    if is_provided(folder, content) && ours.as_ref().is_none_or(|ours| *ours == said) {
         return Ok(false);
     }
     for file in content.files().iter().filter(|_| ours.is_some()) {

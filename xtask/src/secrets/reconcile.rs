@@ -14,12 +14,12 @@ use lurus_spec::targets::hosts::Hosts;
 
 use super::advice::{fetch_command, stepwise_change};
 use super::declared::{by_rollout, data_secrets, declared, in_urls, stepwise};
-use super::distribute::{Differing, copy, others};
-use super::file::{parent, put, read};
+use super::distribute::{DriftedCopy, copy, others};
+use super::file::{parent, read, write_private};
 use super::migrations::{separate, still_shared};
 use super::scope::{Scope, target_of};
-use super::store::{Absent, Found, complete, ended, header, olds, parse};
-use super::value::{judge, warn_of_syntax};
+use super::store::{MissingPolicy, StoreEntries, complete, ended, header, olds, parse};
+use super::value::{validate, warn_of_syntax};
 use super::{copies, logins, previous_values, provided, sealed, tls};
 use crate::repo::sync::Lock;
 use crate::repo::workspace::Workspace;
@@ -27,7 +27,7 @@ use crate::system::outcome::Failure;
 use crate::system::terminal::{WARNING, columns, count, eprint};
 
 /// The values of a cluster's secrets, and where they are.
-pub(crate) struct Kept {
+pub(crate) struct StoredSecrets {
     /// The value of every declared secret that has one, by the name of its variable.
     pub(crate) values: BTreeMap<String, String>,
     /// Secrets whose value is not entered yet: the variable, and where to get the value.
@@ -36,17 +36,17 @@ pub(crate) struct Kept {
     /// The command that takes a value, if the store is sealed.
     set: Option<String>,
     /// The variables of the values that are new.
-    pub(super) made: Vec<String>,
+    pub(super) created: Vec<String>,
     /// Copies that had to be written.
     pub(super) copies: Vec<Utf8PathBuf>,
 }
 
-impl Kept {
+impl StoredSecrets {
     /// A line for each new secret that data will depend on.
-    pub(crate) fn to_keep(&self, compiled: &Compiled) -> String {
+    pub(crate) fn storage_advice(&self, compiled: &Compiled) -> String {
         let mut text = String::new();
         for name in data_secrets(compiled).all() {
-            if self.made.contains(name) {
+            if self.created.contains(name) {
                 text += &format!(
                     "{WARNING}keep a copy outside the cluster:{WARNING:#} {name} is new, \
                      no backup has it, and it decrypts no earlier data\n"
@@ -71,7 +71,7 @@ impl Kept {
             Some(set) => format!("pipe each value into `{set} NAME`"),
             None => format!(
                 "write each value into {} after `NAME=`, unchanged and without quotes",
-                workspace.shown(store)
+                workspace.display_path(store)
             ),
         };
         Some(format!(
@@ -82,7 +82,7 @@ impl Kept {
 }
 
 /// Fails with what to type if a deployed cluster may not have the values in the store yet.
-pub(crate) fn must_be_deployed(workspace: &Workspace, compiled: &Compiled) -> Result<(), Failure> {
+pub(crate) fn ensure_deployed(workspace: &Workspace, compiled: &Compiled) -> Result<(), Failure> {
     let (scope, folder) = (
         Scope::Deployed,
         workspace.generated.join(compiled.name.as_str()),
@@ -99,7 +99,7 @@ pub(crate) fn must_be_deployed(workspace: &Workspace, compiled: &Compiled) -> Re
 }
 
 /// Fails if `secrets CLUSTER` would still add to the copy of a target, or update it.
-pub(crate) fn must_be_copied(
+pub(crate) fn ensure_copied(
     workspace: &Workspace,
     compiled: &Compiled,
     target: &str,
@@ -108,15 +108,16 @@ pub(crate) fn must_be_copied(
         Scope::Deployed,
         workspace.generated.join(compiled.name.as_str()),
     );
-    let Some(wanted) = copies::wanted(compiled).remove(target) else {
+    let Some(wanted) = copies::required_copies(compiled).remove(target) else {
         return Ok(());
     };
     let (copy, _) = parse(&read(&folder.join(target).join(".env"))?.unwrap_or_default());
     let (found, _) = parse(&read(&scope.store(&folder))?.unwrap_or_default());
     let values = BTreeMap::from_iter(found.into_iter().map(|(name, (value, _))| (name, value)));
-    let held = &held(workspace, compiled, scope, Edited::Refused) | &stepwise(compiled);
+    let held =
+        &pinned_secrets(workspace, compiled, scope, EditPolicy::Refused) | &stepwise(compiled);
     let mut names = &BTreeSet::from_iter(wanted.others(&copy, &values).into_keys()) - &held;
-    names.extend(wanted.lacking(&copy).cloned());
+    names.extend(wanted.missing(&copy).cloned());
     if names.is_empty() {
         return Ok(());
     }
@@ -129,7 +130,7 @@ pub(crate) fn must_be_copied(
 
 /// What becomes of edited values of secrets that products change step by step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Edited {
+pub(crate) enum EditPolicy {
     /// If a copy has another value, and no target has the edited one yet, nothing is written.
     Refused,
     /// Copies keep their values.
@@ -141,28 +142,28 @@ pub(crate) enum Edited {
 /// Creates the missing secrets in one store of a cluster, and updates its copies. It touches no target of the other store. The text of an
 /// error never contains a value.
 ///
-/// For `local`, writes nothing if a secret was edited that needs a rotation. For other targets, [`must_be_deployed`] checks that.
-pub(crate) fn keep(
+/// For `local`, writes nothing if a secret was edited that needs a rotation. For other targets, [`ensure_deployed`] checks that.
+pub(crate) fn reconcile(
     workspace: &Workspace,
     compiled: &Compiled,
     scope: Scope,
-    absent: Absent,
-) -> Result<Kept, Failure> {
+    absent: MissingPolicy,
+) -> Result<StoredSecrets, Failure> {
     let edited = match scope {
-        Scope::Deployed => Edited::Held,
-        Scope::Local => Edited::Refused,
+        Scope::Deployed => EditPolicy::Held,
+        Scope::Local => EditPolicy::Refused,
     };
     update(workspace, compiled, scope, absent, edited)
 }
 
-/// Does the work of [`keep`].
+/// Does the work of [`reconcile`].
 pub(crate) fn update(
     workspace: &Workspace,
     compiled: &Compiled,
     scope: Scope,
-    absent: Absent,
-    edited: Edited,
-) -> Result<Kept, Failure> {
+    absent: MissingPolicy,
+    edited: EditPolicy,
+) -> Result<StoredSecrets, Failure> {
     let folder = workspace.generated.join(compiled.name.as_str());
     // Two runs at once would create two values for one secret, and `gen` replaces the whole folder.
     let lock = Lock::exclusive(&workspace.generated)?;
@@ -170,11 +171,11 @@ pub(crate) fn update(
     let path = scope.store(&folder);
     // If the rename came with another person's commit, the values here are still in the folder with the old name.
     if compiled.known_as() != compiled.name.as_str() && !path.exists() {
-        lock.bring_along(compiled.known_as(), compiled.name.as_str())?;
+        lock.move_user_files(compiled.known_as(), compiled.name.as_str())?;
     }
     separate(compiled, &folder)?;
     let before = read(&path)?;
-    let shown = workspace.shown(&path);
+    let display_path = workspace.display_path(&path);
     let secrets = declared(compiled, scope);
     let (mut found, mut problems) = parse(before.as_deref().unwrap_or_default());
     if scope == Scope::Local {
@@ -187,32 +188,35 @@ pub(crate) fn update(
         .collect();
     found.retain(|name, _| secrets.contains_key(name) || !all.contains(name));
     if problems.is_empty() {
-        problems = judge(&found, &secrets, &in_urls(compiled));
-        problems.extend(super::multiline::judge(&found, compiled));
+        problems = validate(&found, &secrets, &in_urls(compiled));
+        problems.extend(super::multiline::validate(&found, compiled));
     }
     if !problems.is_empty() {
         let problems = problems.join("\n  ");
-        let why = format!("{shown} cannot be used:\n  {problems}");
+        let why = format!("{display_path} cannot be used:\n  {problems}");
         return Err(Failure::Machine(why));
     }
     let olds = olds(before.as_deref().unwrap_or_default());
-    if let Some((name, old)) = olds.first_key_value().filter(|_| edited != Edited::Copied) {
+    if let Some((name, old)) = olds
+        .first_key_value()
+        .filter(|_| edited != EditPolicy::Copied)
+    {
         return Err(Failure::Machine(format!(
             "the rotation of {name} is unfinished: run `{}` to resume",
             old.command
         )));
     }
     let stepwise = stepwise(compiled);
-    refuse_renamed(&found, &secrets, &stepwise, shown)?;
-    if scope == Scope::Deployed && edited != Edited::Copied {
-        refuse_new_keys(compiled, &found, shown)?;
+    refuse_renamed(&found, &secrets, &stepwise, display_path)?;
+    if scope == Scope::Deployed && edited != EditPolicy::Copied {
+        refuse_new_keys(compiled, &found, display_path)?;
     }
     for name in found.keys().filter(|name| !secrets.contains_key(*name)) {
         eprint(&format!(
-            "{WARNING}warning:{WARNING:#} {shown} has a value for {name}, which no component declares: delete the line if nothing needs it any more\n"
+            "{WARNING}warning:{WARNING:#} {display_path} has a value for {name}, which no component declares: delete the line if nothing needs it any more\n"
         ));
     }
-    warn_of_syntax(&found, &secrets, shown);
+    warn_of_syntax(&found, &secrets, display_path);
     let text = before.unwrap_or_else(|| header(&compiled.name, scope));
     let (after, made) = complete(text, &found, &secrets, absent)?;
     // Whoever copies everything has given up the changes that had begun.
@@ -225,7 +229,7 @@ pub(crate) fn update(
         .filter(|(name, value)| secrets.contains_key(name) && !value.is_empty())
         .chain(made.clone())
         .collect();
-    if edited == Edited::Refused {
+    if edited == EditPolicy::Refused {
         let carried = match scope {
             Scope::Deployed => carried_out(compiled, &folder, &values)?,
             Scope::Local => BTreeSet::new(),
@@ -235,13 +239,13 @@ pub(crate) fn update(
             .iter()
             .cloned()
             .partition(|name| carried.contains(name));
-        warn_of_former(compiled, &others, &carried);
+        warn_of_stale(compiled, &others, &carried);
         refuse(workspace, compiled, scope, &pending, &others)?;
     }
-    let held = held(workspace, compiled, scope, edited);
-    if edited == Edited::Refused {
+    let held = pinned_secrets(workspace, compiled, scope, edited);
+    if edited == EditPolicy::Refused {
         let others = others(compiled, scope, &folder, &values)?;
-        warn_of_former(compiled, &others, &(&held - &stepwise));
+        warn_of_stale(compiled, &others, &(&held - &stepwise));
     }
     let after = match scope {
         Scope::Deployed => previous_values::noted(compiled, &folder, after, |name| {
@@ -250,7 +254,7 @@ pub(crate) fn update(
         Scope::Local => after,
     };
     fs::create_dir_all(parent(&path))?;
-    put(&path, &after)?;
+    write_private(&path, &after)?;
     let missing = secrets.iter().filter_map(|(name, secret)| {
         let from = secret.given.as_ref()?.to_string();
         (!values.contains_key(name) && !logins::is_external(compiled, secret))
@@ -270,36 +274,42 @@ pub(crate) fn update(
             }
         }
     }
-    Ok(Kept {
+    Ok(StoredSecrets {
         values,
         missing,
         store: path,
         set: (scope == Scope::Deployed && sealed::is_sealed(workspace, compiled))
             .then(|| format!("cargo xtask secrets set {}", compiled.name)),
-        made: made.into_keys().collect(),
+        created: made.into_keys().collect(),
         copies,
     })
 }
 
 /// The secrets whose copies keep their values.
-fn held(
+fn pinned_secrets(
     workspace: &Workspace,
     compiled: &Compiled,
     scope: Scope,
-    edited: Edited,
+    edited: EditPolicy,
 ) -> BTreeSet<String> {
     match edited {
-        Edited::Copied => BTreeSet::new(),
+        EditPolicy::Copied => BTreeSet::new(),
         // From the copies, colleagues and `check` learn that a rotation is due.
-        Edited::Refused if scope == Scope::Deployed && sealed::is_sealed(workspace, compiled) => {
+        EditPolicy::Refused
+            if scope == Scope::Deployed && sealed::is_sealed(workspace, compiled) =>
+        {
             &BTreeSet::from_iter(declared(compiled, scope).into_keys()) - &by_rollout(compiled)
         }
-        Edited::Refused | Edited::Held => stepwise(compiled),
+        EditPolicy::Refused | EditPolicy::Held => stepwise(compiled),
     }
 }
 
 /// Fails if the store was written by hand for a restore, and lacks a key. Lurus never writes a passphrase without the passwords.
-fn refuse_new_keys(compiled: &Compiled, found: &Found, shown: &Utf8Path) -> Result<(), Failure> {
+fn refuse_new_keys(
+    compiled: &Compiled,
+    found: &StoreEntries,
+    display_path: &Utf8Path,
+) -> Result<(), Failure> {
     let has = |name: &String| found.get(name).is_some_and(|(value, _)| !value.is_empty());
     let data = data_secrets(compiled);
     let mut generated = declared(compiled, Scope::Deployed);
@@ -316,7 +326,7 @@ fn refuse_new_keys(compiled: &Compiled, found: &Found, shown: &Utf8Path) -> Resu
         return Ok(());
     }
     Err(Failure::Machine(format!(
-        "nothing was generated: {shown} has a backup passphrase, \
+        "nothing was generated: {display_path} has a backup passphrase, \
          but not the keys of the data in those backups\n\
          write these lines into it: {}\n\
          if there is no data yet, or a key is lost for good, \
@@ -330,10 +340,10 @@ fn refuse_new_keys(compiled: &Compiled, found: &Found, shown: &Utf8Path) -> Resu
 /// left over. An application may have encrypted data with it. Secrets that products change step by step are left out, because
 /// those are passwords.
 fn refuse_renamed(
-    found: &Found,
+    found: &StoreEntries,
     secrets: &BTreeMap<String, &Secret>,
     stepwise: &BTreeSet<String>,
-    shown: &Utf8Path,
+    display_path: &Utf8Path,
 ) -> Result<(), Failure> {
     let created = secrets.iter().filter(|(name, secret)| {
         secret.given.is_none() && !found.contains_key(*name) && !stepwise.contains(*name)
@@ -341,19 +351,23 @@ fn refuse_renamed(
     let lines = created.filter_map(|(name, secret)| {
         let component = secret.owner.as_str().to_uppercase().replace('-', "_");
         let component = format!("{component}_");
-        let former = found.iter().filter(|(former, (value, _))| {
-            former.starts_with(&component) && !value.is_empty() && !secrets.contains_key(*former)
+        let previous = found.iter().filter(|(previous, (value, _))| {
+            previous.starts_with(&component)
+                && !value.is_empty()
+                && !secrets.contains_key(*previous)
         });
-        let former: Vec<String> = former.map(|(former, _)| format!("`{former}=`")).collect();
-        let former = (!former.is_empty()).then(|| former.join(" or "))?;
-        Some(format!("\n  write `{name}=` in place of {former}"))
+        let previous: Vec<String> = previous
+            .map(|(previous, _)| format!("`{previous}=`"))
+            .collect();
+        let previous = (!previous.is_empty()).then(|| previous.join(" or "))?;
+        Some(format!("\n  write `{name}=` in place of {previous}"))
     });
     let lines: String = lines.collect();
     if lines.is_empty() {
         return Ok(());
     }
     Err(Failure::Machine(format!(
-        "a secret seems to have been renamed; with a new value, nothing could read what was encrypted with the old one\nto keep the old value, edit {shown}:{lines}\nto create a new value, write `#` before the line with the old one\nthen run the command again"
+        "a secret seems to have been renamed; with a new value, nothing could read what was encrypted with the old one\nto keep the old value, edit {display_path}:{lines}\nto create a new value, write `#` before the line with the old one\nthen run the command again"
     )))
 }
 
@@ -365,7 +379,7 @@ fn carried_out(
     values: &BTreeMap<String, String>,
 ) -> Result<BTreeSet<String>, Failure> {
     let mut carried = BTreeSet::new();
-    for (inside, wanted) in copies::wanted(compiled) {
+    for (inside, wanted) in copies::required_copies(compiled) {
         let (before, _) = parse(&read(&folder.join(&inside).join(".env"))?.unwrap_or_default());
         let (after, _) = parse(&wanted.text(values));
         let is_there = |name: &String, value: &String| {
@@ -381,16 +395,16 @@ fn carried_out(
 }
 
 /// Warns about targets that still have the former value of a secret that was changed on another one.
-fn warn_of_former(compiled: &Compiled, others: &[Differing], carried: &BTreeSet<String>) {
-    let mut former: BTreeMap<&str, BTreeSet<String>> = BTreeMap::new();
+fn warn_of_stale(compiled: &Compiled, others: &[DriftedCopy], carried: &BTreeSet<String>) {
+    let mut previous: BTreeMap<&str, BTreeSet<String>> = BTreeMap::new();
     for (inside, other) in others {
         let names = other.keys().filter(|name| carried.contains(*name));
-        former
+        previous
             .entry(target_of(inside))
             .or_default()
             .extend(names.cloned());
     }
-    for (target, names) in former.iter().filter(|(_, names)| !names.is_empty()) {
+    for (target, names) in previous.iter().filter(|(_, names)| !names.is_empty()) {
         let names: Vec<&str> = names.iter().map(String::as_str).collect();
         let cluster = &compiled.name;
         let command = stepwise_change(cluster.as_str(), &names, target);
@@ -407,7 +421,7 @@ fn refuse(
     compiled: &Compiled,
     scope: Scope,
     stepwise: &BTreeSet<String>,
-    others: &[Differing],
+    others: &[DriftedCopy],
 ) -> Result<(), Failure> {
     let mut changed: BTreeMap<&str, &str> = BTreeMap::new();
     for (inside, others) in others {
@@ -423,7 +437,10 @@ fn refuse(
     let folder = workspace.generated.join(cluster.as_str());
     let lines = changed.iter().map(|(name, inside)| {
         let copy = folder.join(inside).join(".env");
-        format!("\n  {name}: another value is in {}", workspace.shown(&copy))
+        format!(
+            "\n  {name}: another value is in {}",
+            workspace.display_path(&copy)
+        )
     });
     let lines: String = lines.collect();
     let names: Vec<&str> = changed.keys().copied().collect();
@@ -433,7 +450,7 @@ fn refuse(
         .map(|target| format!("`{}`", stepwise_change(cluster.as_str(), &names, target)));
     let rotate = rotate.collect::<Vec<_>>().join(" or ");
     let store = scope.store(&folder);
-    let store = workspace.shown(&store);
+    let store = workspace.display_path(&store);
     let fetch = targets.contains(Hosts.name()).then(|| {
         let fetch = fetch_command(cluster);
         format!("\nif {cluster} runs on its hosts, `{fetch}` gets the values that it runs with, and keeps a backup of the others")
@@ -455,7 +472,7 @@ fn warn_of_leftovers(
     folder: &Utf8Path,
 ) -> Result<(), Failure> {
     let hosts = folder.join(Hosts.name());
-    let wanted = copies::wanted(compiled);
+    let wanted = copies::required_copies(compiled);
     let entries = match hosts.read_dir_utf8() {
         Ok(entries) => entries,
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
@@ -468,7 +485,7 @@ fn warn_of_leftovers(
         {
             eprint(&format!(
                 "{WARNING}warning:{WARNING:#} {} has secrets of a host that no longer has any services: delete the file\n",
-                workspace.shown(&copy)
+                workspace.display_path(&copy)
             ));
         }
     }

@@ -16,11 +16,11 @@ use self::change::{Values, changes};
 use super::advice::{fetch_command, stepwise_change};
 use super::declared::{by_rollout, declared, in_urls};
 use super::distribute::{copy, others};
-use super::file::{parent, put, read};
+use super::file::{parent, read, write_private};
 use super::migrations::separate;
 use super::scope::{Scope, target_of};
-use super::store::{Old, begun, ended, olds, parse};
-use super::value::judge;
+use super::store::{PreviousValue, ended, olds, parse, with_pending};
+use super::value::validate;
 use super::{copies, previous_values, sealed, store};
 use crate::planner::rotation::Change;
 use crate::repo::sync::Lock;
@@ -34,13 +34,13 @@ pub(crate) struct Store<'a> {
     compiled: &'a Compiled,
     on: On,
     /// The folder around `generated`, because `gen` replaces the folders in it.
-    held: fs::File,
+    lock_file: fs::File,
 }
 
 impl Drop for Store<'_> {
     /// A program that starts in another thread has the file open too, for a moment.
     fn drop(&mut self) {
-        let _ = self.held.file().unlock();
+        let _ = self.lock_file.file().unlock();
     }
 }
 
@@ -58,13 +58,13 @@ impl<'a> Store<'a> {
         compiled: &'a Compiled,
         on: On,
     ) -> Result<Self, Failure> {
-        let held = fs::File::open(parent(&workspace.generated))?;
-        match held.file().try_lock() {
+        let lock_file = fs::File::open(parent(&workspace.generated))?;
+        match lock_file.file().try_lock() {
             Ok(()) => Ok(Self {
                 workspace,
                 compiled,
                 on,
-                held,
+                lock_file,
             }),
             Err(TryLockError::WouldBlock) => Err(Failure::Machine(
                 "another rotation is running: wait until it has finished".to_owned(),
@@ -88,17 +88,17 @@ impl<'a> Store<'a> {
         if self.on == On::Local || !olds(&text).is_empty() {
             return Ok(());
         }
-        let has_earlier = |name: &String| store::earlier(&text, name).next().is_some();
+        let has_earlier = |name: &String| store::previous_values(&text, name).next().is_some();
         let mut running = Vec::new();
-        for (inside, wanted) in copies::wanted(compiled) {
+        for (inside, wanted) in copies::required_copies(compiled) {
             let host = inside.split_once('/').map(|(_, host)| host);
             let is_left_out = without.iter().any(|down| Some(down.as_str()) == host);
-            if self.is_here(&inside) && !is_left_out && wanted.secrets().any(has_earlier) {
+            if self.is_for_target(&inside) && !is_left_out && wanted.secrets().any(has_earlier) {
                 running.push((digests(host)?, inside, wanted));
             }
         }
         let text = previous_values::noted(compiled, &folder, text, |name| names.contains(name))?;
-        put(&self.store(), &text)?;
+        write_private(&self.store(), &text)?;
         for (digests, inside, wanted) in running {
             let there = previous_values::recognized(&text, &wanted, &digests);
             let values = values.clone().into_iter().chain(there.clone()).collect();
@@ -119,15 +119,23 @@ impl<'a> Store<'a> {
                 old.command
             )));
         }
-        let written = self.written(&stored)?;
-        self.must_have_two_values(&olds, &written, &self.resume())?;
+        let written = self.edited_values(&stored)?;
+        self.ensure_two_values(&olds, &written, &self.resume())?;
         let (mut values, mut all) = (BTreeMap::new(), Vec::new());
-        let shown = self.shown();
-        for (secret, both) in changes(plan, self.on, &shown, names, &stored, &olds, &written)? {
+        let display_path = self.display_path();
+        for (secret, both) in changes(
+            plan,
+            self.on,
+            &display_path,
+            names,
+            &stored,
+            &olds,
+            &written,
+        )? {
             let mut change = Change::new(plan, self.on, secret);
-            change.has_begun = olds.contains_key(&change.name);
-            change.is_copied = change.has_begun && !written.contains_key(&change.name);
-            if change.has_begun {
+            change.is_resumed = olds.contains_key(&change.name);
+            change.is_distributed = change.is_resumed && !written.contains_key(&change.name);
+            if change.is_resumed {
                 let members = finished::members(&text, &change.name, &both.new);
                 change.finished = members.into_iter().map(str::to_owned).collect();
             }
@@ -145,12 +153,12 @@ impl<'a> Store<'a> {
                 return Err(Failure::Machine(why.to_owned()));
             }
             for Change {
-                name, has_begun, ..
+                name, is_resumed, ..
             } in changes
             {
                 let Values { new, old } = &pending.values[name];
-                if !has_begun {
-                    text = begun(&text, name, new, &self.old(old));
+                if !is_resumed {
+                    text = with_pending(&text, name, new, &self.old(old));
                 }
                 // Members may get another value than in the last run.
                 text = finished::only(&text, name, new);
@@ -160,17 +168,17 @@ impl<'a> Store<'a> {
     }
 
     /// Ends a rotation that has not reached its data store. The new value stays as a comment, in case only the answer was lost.
-    pub(crate) fn take_back(&self, pending: &Pending, name: &str) -> Result<(), Failure> {
+    pub(crate) fn abort(&self, pending: &Pending, name: &str) -> Result<(), Failure> {
         let Values { new, old } = &pending.values[name];
         self.edit(|text| {
-            let swapped = begun(&ended(&text, name, false), name, old, &self.old(new));
+            let swapped = with_pending(&ended(&text, name, false), name, old, &self.old(new));
             Ok(finished::without(&ended(&swapped, name, true), name))
         })
     }
 
     /// Gives the copies of the target the value of one secret.
     pub(crate) fn copy(&self, name: &str) -> Result<(), Failure> {
-        let is_wanted = |folder: &str| self.is_here(folder);
+        let is_wanted = |folder: &str| self.is_for_target(folder);
         let is_held = |other: &str| other != name;
         self.write(|| {
             let values = self.values(&self.text()?)?;
@@ -202,8 +210,8 @@ impl<'a> Store<'a> {
     }
 
     /// Where the old value of a key is after its rotation.
-    pub(crate) fn former(&self, name: &str) -> String {
-        store::where_former(&self.shown(), name)
+    pub(crate) fn previous_key_path(&self, name: &str) -> String {
+        store::previous_value_hint(&self.display_path(), name)
     }
 
     /// The command that resumes a rotation.
@@ -211,16 +219,16 @@ impl<'a> Store<'a> {
         stepwise_change(self.compiled.name.as_str(), &[], self.on.name())
     }
 
-    fn old(&self, value: &str) -> Old {
-        Old {
+    fn old(&self, value: &str) -> PreviousValue {
+        PreviousValue {
             value: value.to_owned(),
             command: self.resume(),
         }
     }
 
     /// Its path, for messages.
-    pub(crate) fn shown(&self) -> Utf8PathBuf {
-        self.workspace.shown(&self.store()).to_owned()
+    pub(crate) fn display_path(&self) -> Utf8PathBuf {
+        self.workspace.display_path(&self.store()).to_owned()
     }
 
     /// Says if a host has other files or secrets than this clone, given the digest of each file there.
@@ -247,13 +255,13 @@ impl<'a> Store<'a> {
     }
 
     /// Refuses a value that was edited after members had got the one before it. Steps know only one old value.
-    fn must_have_two_values(
+    fn ensure_two_values(
         &self,
-        olds: &BTreeMap<String, Old>,
+        olds: &BTreeMap<String, PreviousValue>,
         written: &BTreeMap<String, String>,
         go_on: &str,
     ) -> Result<(), Failure> {
-        let is_third = |name: &str, old: &Old| {
+        let is_third = |name: &str, old: &PreviousValue| {
             let written = written.get(name);
             written.is_some_and(|written| *written != old.value)
         };
@@ -263,32 +271,32 @@ impl<'a> Store<'a> {
         let copies = self.folder().join(self.on.name());
         Err(Failure::Machine(format!(
             "{name} was edited during its rotation, and members have two other values: copy its value from the .env files in {} into {}, and run `{go_on}`",
-            self.workspace.shown(&copies),
-            self.workspace.shown(&self.store())
+            self.workspace.display_path(&copies),
+            self.workspace.display_path(&self.store())
         )))
     }
 
     /// Ends changes of secrets that their target does not have any more: nobody can go on with them, and `up` waits for their end.
-    fn end_undeclared(&self, olds: &BTreeMap<String, Old>) -> Result<(), Failure> {
-        let is_there = |name: &str, old: &Old| {
+    fn end_undeclared(&self, olds: &BTreeMap<String, PreviousValue>) -> Result<(), Failure> {
+        let is_there = |name: &str, old: &PreviousValue| {
             let plan = self.compiled.plans.get(old.target());
             let mut secrets = plan.into_iter().flat_map(|plan| &plan.secrets);
             secrets.any(|secret| secret.name.env_name().as_str() == name)
         };
-        let gone = olds.iter().filter(|(name, old)| !is_there(name, old));
-        let gone: Vec<&str> = gone.map(|(name, _)| name.as_str()).collect();
-        if gone.is_empty() {
+        let removed = olds.iter().filter(|(name, old)| !is_there(name, old));
+        let removed: Vec<&str> = removed.map(|(name, _)| name.as_str()).collect();
+        if removed.is_empty() {
             return Ok(());
         }
         self.edit(|text| {
-            let names = gone.iter();
+            let names = removed.iter();
             Ok(names.fold(text, |text, name| {
                 finished::without(&ended(&text, name, true), name)
             }))
         })?;
         Err(Failure::Machine(format!(
             "the rotation of {} was interrupted, and no component there declares it any more: nothing is left to do, and the old value stays in the secrets file as a comment; to rotate other secrets, run the command again",
-            gone.join(" and ")
+            removed.join(" and ")
         )))
     }
 
@@ -303,7 +311,7 @@ impl<'a> Store<'a> {
             };
             Failure::Machine(format!(
                 "there is no {}: {then}",
-                self.workspace.shown(&path)
+                self.workspace.display_path(&path)
             ))
         })
     }
@@ -323,7 +331,7 @@ impl<'a> Store<'a> {
 
     /// Changes the text of the store.
     fn edit(&self, change: impl FnOnce(String) -> Result<String, Failure>) -> Result<(), Failure> {
-        self.write(|| put(&self.store(), &change(self.text()?)?).map(drop))
+        self.write(|| write_private(&self.store(), &change(self.text()?)?).map(drop))
     }
 
     /// Changes files of the store or its copies. They are sealed before any member gets them.
@@ -344,7 +352,7 @@ impl<'a> Store<'a> {
         let compiled = self.compiled;
         let (found, mut problems) = parse(text);
         if problems.is_empty() {
-            problems = judge(
+            problems = validate(
                 &found,
                 &declared(compiled, self.scope()),
                 &in_urls(compiled),
@@ -354,7 +362,7 @@ impl<'a> Store<'a> {
             let path = self.store();
             return Err(Failure::Machine(format!(
                 "{} cannot be used:\n  {}",
-                self.workspace.shown(&path),
+                self.workspace.display_path(&path),
                 problems.join("\n  ")
             )));
         }
@@ -363,19 +371,19 @@ impl<'a> Store<'a> {
     }
 
     /// The values that the target still has of secrets that somebody edited in the store.
-    fn written(
+    fn edited_values(
         &self,
         values: &BTreeMap<String, String>,
     ) -> Result<BTreeMap<String, String>, Failure> {
         let others = others(self.compiled, self.scope(), &self.folder(), values)?;
         let here = others
             .into_iter()
-            .filter(|(folder, _)| self.is_here(folder));
+            .filter(|(folder, _)| self.is_for_target(folder));
         Ok(here.flat_map(|(_, others)| others).collect())
     }
 
     /// Whether a copy in this folder is for the target.
-    fn is_here(&self, folder: &str) -> bool {
+    fn is_for_target(&self, folder: &str) -> bool {
         target_of(folder) == self.on.name()
     }
 
@@ -384,19 +392,19 @@ impl<'a> Store<'a> {
         let names = Vec::from_iter(changes.iter().map(|change| change.name.as_str()));
         let values = self.values(&self.text()?)?;
         let others = others(self.compiled, self.scope(), &self.folder(), &values)?;
-        let mut former: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
+        let mut previous: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
         for (folder, others) in &others {
             let kept = names.iter().filter(|name| others.contains_key(**name));
-            former.entry(target_of(folder)).or_default().extend(kept);
+            previous.entry(target_of(folder)).or_default().extend(kept);
         }
-        former.retain(|_, names| !names.is_empty());
-        if former.is_empty() {
+        previous.retain(|_, names| !names.is_empty());
+        if previous.is_empty() {
             return Ok(String::new());
         }
         let cluster = &self.compiled.name;
         let mut text =
             format!("other targets keep the old values, because {cluster} may run there too:\n");
-        for (target, names) in former {
+        for (target, names) in previous {
             let names: Vec<&str> = names.into_iter().collect();
             let command = stepwise_change(cluster.as_str(), &names, target);
             text += &format!("  {target}: `{command}`\n");

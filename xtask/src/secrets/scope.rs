@@ -45,11 +45,11 @@ impl Scope {
     }
 
     pub(super) fn plans(self, compiled: &Compiled) -> impl Iterator<Item = &Plan> {
-        let own = compiled
+        let plans = compiled
             .plans
             .iter()
             .filter(move |(target, _)| self.has(target));
-        own.map(|(_, plan)| plan)
+        plans.map(|(_, plan)| plan)
     }
 }
 

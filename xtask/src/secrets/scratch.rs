@@ -69,7 +69,7 @@ impl Scratch {
     }
 
     /// Fails if preparing the copy has changed what members read, for a plan that needs those files in the clone itself.
-    pub(crate) fn must_equal(
+    pub(crate) fn ensure_equal(
         &self,
         original: &Workspace,
         compiled: &Compiled,

@@ -12,18 +12,18 @@ use lurus_spec::text_file;
 use super::advice::stepwise_change;
 use super::declared::{by_rollout, data_secrets, declared, in_urls};
 use super::distribute::others;
-use super::file::put;
+use super::file::write_private;
 use super::scope::{Scope, target_of};
-use super::store::{self, Found};
-use super::value::{judge, variable};
+use super::store::{self, StoreEntries};
+use super::value::{validate, variable};
 use super::{multiline, previous_values, sealed};
 use crate::repo::sync::Lock;
 use crate::repo::workspace::Workspace;
 use crate::system::outcome::Failure;
-use crate::system::terminal::{GOOD, print};
+use crate::system::terminal::{SUCCESS, print};
 
 /// The size limit of a value. Linux passes no variable of twice this size to a program.
-const LONGEST: usize = 64 * 1024;
+const MAX_LENGTH: usize = 64 * 1024;
 
 pub(crate) fn set(workspace: &Workspace, compiled: &Compiled, name: &str) -> Result<(), Failure> {
     let (cluster, scope) = (&compiled.name, Scope::Deployed);
@@ -35,41 +35,41 @@ pub(crate) fn set(workspace: &Workspace, compiled: &Compiled, name: &str) -> Res
     }
     let name = &variable(cluster, &Vec::from_iter(secrets.keys().cloned()), name)?;
     let value = &input()?;
-    let found = Found::from([(name.clone(), (value.clone(), 1))]);
-    let mut problems = multiline::judge(&found, compiled);
-    problems.extend(judge(&found, &secrets, &in_urls(compiled)));
+    let found = StoreEntries::from([(name.clone(), (value.clone(), 1))]);
+    let mut problems = multiline::validate(&found, compiled);
+    problems.extend(validate(&found, &secrets, &in_urls(compiled)));
     if let Some(why) = problems.first() {
         return Err(Failure::Machine(format!("standard input, {why}")));
     }
-    let mut said = format!("{GOOD}set:{GOOD:#} {name} of {cluster}\n");
+    let mut message = format!("{SUCCESS}set:{SUCCESS:#} {name} of {cluster}\n");
     if !sealed::save_first(workspace, compiled, name, value)? {
         sealed::open(workspace, compiled)?;
-        for target in replace(workspace, compiled, name, value, &mut said)? {
+        for target in replace(workspace, compiled, name, value, &mut message)? {
             let rotate = stepwise_change(cluster.as_str(), &[name], &target);
             let command = match target == Hosts.name() && by_rollout(compiled).contains(name) {
                 true => format!("cargo xtask rollout {cluster}"),
                 false => rotate,
             };
-            said += &format!("  if {cluster} runs on {target}, `{command}` deploys it\n");
+            message += &format!("  if {cluster} runs on {target}, `{command}` deploys it\n");
         }
     }
-    print(&said)?;
+    print(&message)?;
     sealed::remind(workspace, compiled)
 }
 
 fn input() -> Result<String, Failure> {
     let mut bytes = Vec::new();
-    let limit = LONGEST as u64 + 1;
+    let limit = MAX_LENGTH as u64 + 1;
     io::stdin().take(limit).read_to_end(&mut bytes)?;
     let text = str::from_utf8(&bytes).map(text_file::content);
     let why = match text.map(|text| text.trim_end_matches(['\r', '\n'])) {
-        _ if bytes.len() > LONGEST => "is longer than 64 KiB",
+        _ if bytes.len() > MAX_LENGTH => "is longer than 64 KiB",
         Err(_) => "is not UTF-8: pipe it through `base64 -w 0`, or convert it",
         Ok("") => "is empty: check the command that prints it",
         // Its file gets every byte, also the last line break.
         Ok(text) if text.contains('\n') => {
             match multiline::escaped(&String::from_utf8_lossy(&bytes)) {
-                value if value.len() > LONGEST => "is longer than 64 KiB",
+                value if value.len() > MAX_LENGTH => "is longer than 64 KiB",
                 value => return Ok(value),
             }
         }
@@ -80,13 +80,13 @@ fn input() -> Result<String, Failure> {
     )))
 }
 
-/// Writes the value into the store, and returns the targets whose copies had another one. Adds to `said` where a replaced key is kept.
+/// Writes the value into the store, and returns the targets whose copies had another one. Adds to `message` where a replaced key is kept.
 fn replace(
     workspace: &Workspace,
     compiled: &Compiled,
     name: &str,
     value: &str,
-    said: &mut String,
+    message: &mut String,
 ) -> Result<BTreeSet<String>, Failure> {
     let lock = Lock::exclusive(&workspace.generated)?;
     let folder = workspace.generated.join(compiled.name.as_str());
@@ -94,7 +94,7 @@ fn replace(
     if !path.exists() {
         return Err(Failure::Machine(format!(
             "there is no {}: first run `cargo xtask secrets {}`",
-            workspace.shown(&path),
+            workspace.display_path(&path),
             compiled.name
         )));
     }
@@ -111,13 +111,13 @@ fn replace(
     {
         if by_rollout(compiled).contains(name) {
             // A pipeline may have deployed it, whatever the copies have.
-            changed = store::with_earlier(&changed, name, old);
+            changed = store::with_replaced(&changed, name, old);
         } else if data_secrets(compiled).keys.contains(name) {
             changed = store::with_former(&changed, name, old);
-            *said += &store::where_former(workspace.shown(&path), name);
+            *message += &store::previous_value_hint(workspace.display_path(&path), name);
         }
     }
-    put(&path, &changed)?;
+    write_private(&path, &changed)?;
     let values = [(name.to_owned(), value.to_owned())].into();
     let copies = others(compiled, Scope::Deployed, &folder, &values)?.into_iter();
     previous_values::catch_up(compiled, &folder)?;

@@ -16,12 +16,12 @@ use crate::migrations::rotation_command;
 use crate::system::outcome::Failure;
 
 /// Values with their line numbers, by name.
-pub(crate) type Found = BTreeMap<String, (String, usize)>;
+pub(crate) type StoreEntries = BTreeMap<String, (String, usize)>;
 
 /// Parses lines of `NAME=value`. Everything after the `=` is the value; empty lines and lines that begin with `#` are
 /// skipped. Problems name lines and variables, never a value.
-pub(crate) fn parse(text: &str) -> (Found, Vec<String>) {
-    let mut found = Found::new();
+pub(crate) fn parse(text: &str) -> (StoreEntries, Vec<String>) {
+    let mut found = StoreEntries::new();
     let mut problems = Vec::new();
     for (number, variable) in text_file::variables(text, Dialect::Verbatim) {
         let pair = variable.filter(|(name, _)| {
@@ -70,7 +70,7 @@ pub(super) fn with_value(text: &str, name: &str, value: &str) -> String {
 }
 
 /// The values that are not empty, by name.
-pub(super) fn values(found: Found) -> BTreeMap<String, String> {
+pub(super) fn values(found: StoreEntries) -> BTreeMap<String, String> {
     let values = found.into_iter().map(|(name, (value, _))| (name, value));
     values.filter(|(_, value)| !value.is_empty()).collect()
 }
@@ -79,9 +79,9 @@ pub(super) fn values(found: Found) -> BTreeMap<String, String> {
 /// secret that others issue is empty, so that a person can enter the value.
 pub(super) fn complete(
     mut text: String,
-    found: &Found,
+    found: &StoreEntries,
     secrets: &BTreeMap<String, &Secret>,
-    absent: Absent,
+    absent: MissingPolicy,
 ) -> Result<(String, BTreeMap<String, String>), Failure> {
     if !text.is_empty() && !text.ends_with('\n') {
         text.push('\n');
@@ -97,7 +97,7 @@ pub(super) fn complete(
         };
         text += &format!("\n# {}: {}\n", secret.owner, one_line(&secret.purpose));
         match &secret.given {
-            Some(from) if absent == Absent::Named => {
+            Some(from) if absent == MissingPolicy::Named => {
                 let from = one_line(from);
                 text += &format!("# Enter the value unchanged, without quotes: {from}\n{name}=\n");
             }
@@ -113,13 +113,13 @@ pub(super) fn complete(
 
 /// What a secret was before its change began.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Old {
+pub(super) struct PreviousValue {
     pub(super) value: String,
     /// The command that carries out the change.
     pub(super) command: String,
 }
 
-impl Old {
+impl PreviousValue {
     /// Where the change is carried out.
     pub(super) fn target(&self) -> &str {
         let option = self.command.split_once(ON);
@@ -137,20 +137,20 @@ const FORMER: &str = "# Former value; delete this line once no data needs it: ";
 pub(super) const MEMBERS: &str = "# Members that have the new value of ";
 
 /// The comment with a value that was replaced without a rotation.
-const EARLIER: &str = "# Earlier value; delete this line once no host has it: ";
+const REPLACED: &str = "# Earlier value; delete this line once no host has it: ";
 
 /// The values that a secret had before.
-pub(super) fn earlier<'t>(text: &'t str, name: &'t str) -> impl Iterator<Item = &'t str> {
+pub(super) fn previous_values<'t>(text: &'t str, name: &'t str) -> impl Iterator<Item = &'t str> {
     text.lines().filter_map(move |line| {
-        line.strip_prefix(EARLIER)?
+        line.strip_prefix(REPLACED)?
             .strip_prefix(name)?
             .strip_prefix('=')
     })
 }
 
 /// The text with one more of them, below the secret's line.
-pub(super) fn with_earlier(text: &str, name: &str, value: &str) -> String {
-    with_comment(text, name, &format!("{EARLIER}{name}={value}"))
+pub(super) fn with_replaced(text: &str, name: &str, value: &str) -> String {
+    with_comment(text, name, &format!("{REPLACED}{name}={value}"))
 }
 
 /// The text with a value that data may still need, below the secret's line.
@@ -159,7 +159,7 @@ pub(super) fn with_former(text: &str, name: &str, value: &str) -> String {
 }
 
 /// The line that tells the operator where such a value is.
-pub(super) fn where_former(store: &Utf8Path, name: &str) -> String {
+pub(super) fn previous_value_hint(store: &Utf8Path, name: &str) -> String {
     format!("  its old value is kept in {store}, in the comment `# Former value` below {name}\n")
 }
 
@@ -177,7 +177,7 @@ fn with_comment(text: &str, name: &str, comment: &str) -> String {
 fn subject(line: &str) -> Option<&str> {
     let [begin, middle] = OLD;
     let old = || Some(line.strip_prefix(begin)?.split_once(middle)?.1);
-    let rest = [FORMER, MEMBERS, EARLIER]
+    let rest = [FORMER, MEMBERS, REPLACED]
         .into_iter()
         .find_map(|begin| line.strip_prefix(begin));
     rest.or_else(old)?.split(['=', ' ']).next()
@@ -198,21 +198,21 @@ pub(super) fn with_lines(text: &str, name: &str, lines: &str) -> String {
 }
 
 /// The old values of the secrets that are being changed.
-pub(super) fn olds(text: &str) -> BTreeMap<String, Old> {
+pub(super) fn olds(text: &str) -> BTreeMap<String, PreviousValue> {
     let lines = text.lines().filter_map(|line| {
         let [begin, middle] = OLD;
         let (command, pair) = line.strip_prefix(begin)?.split_once(middle)?;
         let (name, value) = pair.split_once('=')?;
         let (value, command) = (value.to_owned(), rotation_command(command));
-        Some((name.to_owned(), Old { value, command }))
+        Some((name.to_owned(), PreviousValue { value, command }))
     });
     lines.collect()
 }
 
 /// The text with a new value for a secret, and its old one in the line below.
-pub(super) fn begun(text: &str, name: &str, new: &str, old: &Old) -> String {
+pub(super) fn with_pending(text: &str, name: &str, new: &str, old: &PreviousValue) -> String {
     let [begin, middle] = OLD;
-    let Old { value, command } = old;
+    let PreviousValue { value, command } = old;
     changed(text, |line| {
         let is_own = line.split_once('=').is_some_and(|(own, _)| own == name);
         is_own.then(|| format!("{name}={new}\n{begin}{command}{middle}{name}={value}\n"))
@@ -225,9 +225,9 @@ pub(super) fn ended(text: &str, name: &str, in_data: bool) -> String {
     changed(text, |line| {
         let (_, pair) = line.strip_prefix(begin)?.split_once(middle)?;
         let is_own = pair.split_once('=').is_some_and(|(own, _)| own == name);
-        let former = format!("{FORMER}{pair}\n");
-        is_own.then(|| match in_data && !text.contains(&former) {
-            true => former,
+        let previous = format!("{FORMER}{pair}\n");
+        is_own.then(|| match in_data && !text.contains(&previous) {
+            true => previous,
             false => String::new(),
         })
     })
@@ -243,11 +243,11 @@ fn changed(text: &str, change: impl Fn(&str) -> Option<String>) -> String {
 
 /// How to handle a secret that others issue, as long as its value is not entered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Absent {
+pub(crate) enum MissingPolicy {
     /// It has no value, and is reported as missing.
     Named,
     /// It gets a random value, for a test that does not contact other systems.
-    MadeUp,
+    Placeholder,
 }
 
 #[cfg(test)]
@@ -286,33 +286,33 @@ pub(super) mod tests {
     fn what_others_gave_is_entered_and_not_made() {
         let (own, given) = (secret("own", None), secret("hook", Some("its console")));
         let secrets = BTreeMap::from([("HOOK".to_owned(), &given), ("OWN".to_owned(), &own)]);
-        let complete = |found: &Found, absent: Absent| {
+        let complete = |found: &StoreEntries, absent: MissingPolicy| {
             complete(String::new(), found, &secrets, absent).unwrap()
         };
-        let (text, made) = complete(&Found::new(), Absent::Named);
+        let (text, made) = complete(&StoreEntries::new(), MissingPolicy::Named);
         assert_eq!(made.keys().collect::<Vec<_>>(), ["OWN"]);
         assert!(text.contains("its console\nHOOK=\n"));
         // Its line is there once, before and after the value is entered.
-        let (text, _) = complete(&parse(&text).0, Absent::Named);
+        let (text, _) = complete(&parse(&text).0, MissingPolicy::Named);
         assert!(!text.contains("HOOK"));
         // A test does not ask for values from others.
-        let (_, made) = complete(&Found::new(), Absent::MadeUp);
+        let (_, made) = complete(&StoreEntries::new(), MissingPolicy::Placeholder);
         assert_eq!(made.len(), 2);
     }
 
     #[test]
     fn an_old_value_is_a_comment_until_it_is_not_needed() {
         let text = "# mine\nA=old=1 \nAB=2\n";
-        let old = Old {
+        let old = PreviousValue {
             value: "old=1 ".to_owned(),
             command: "cargo xtask secrets rotate shop".to_owned(),
         };
-        let begun = begun(text, "A", "it's `new`", &old);
+        let begun = with_pending(text, "A", "it's `new`", &old);
         assert_eq!(
             begun,
             "# mine\nA=it's `new`\n# Old value, needed until `cargo xtask secrets rotate shop` has ended: A=old=1 \nAB=2\n"
         );
-        let old = Old {
+        let old = PreviousValue {
             command: old.command + " --on local",
             ..old
         };

@@ -6,8 +6,8 @@ use fs_err as fs;
 use lurus_spec::plan::Platform as _;
 use lurus_spec::targets::hosts::Hosts;
 
-use super::guard::{Lacks, lacks, must_not_run};
-use super::tls::tests::{Place, of_team};
+use super::guard::{MissingSecrets, ensure_never_deployed, missing_secrets};
+use super::tls::tests::{Fixture, of_team};
 use super::*;
 use crate::observe::drift::servers::Servers;
 
@@ -16,66 +16,69 @@ const CURRENT: &str = "provided/tls.d/hosts/current";
 const PASSWORD: &str = "PG_APP_PASSWORD";
 
 /// The clone from which the cluster was deployed, and its hosts.
-fn running() -> (Place, Servers) {
-    deployed(Place::provided(&[&Hosts]))
+fn running() -> (Fixture, Servers) {
+    deployed(Fixture::provided(&[&Hosts]))
 }
 
-fn deployed(first: Place) -> (Place, Servers) {
+fn deployed(first: Fixture) -> (Fixture, Servers) {
     create_in(&first).unwrap();
     let servers = Servers::deployed(&first.path(""));
     (first, servers)
 }
 
-fn create_in(place: &Place) -> Result<usize, Failure> {
+fn create_in(place: &Fixture) -> Result<usize, Failure> {
     let (workspace, compiled) = (&place.workspace, &place.compiled);
     update(
         workspace,
         compiled,
         Scope::Deployed,
-        Absent::Named,
-        Edited::Refused,
+        MissingPolicy::Named,
+        EditPolicy::Refused,
     )
-    .map(|kept| kept.made.len())
+    .map(|stored_secrets| stored_secrets.created.len())
 }
 
-fn guard(place: &Place, servers: &Servers, unreachable: Unreachable) -> Result<(), Failure> {
+fn guard(place: &Fixture, servers: &Servers, unreachable: Unreachable) -> Result<(), Failure> {
     let ask = |line: &str| servers.ask(line);
-    must_not_run(&place.workspace, &place.compiled, unreachable, &ask)
+    ensure_never_deployed(&place.workspace, &place.compiled, unreachable, &ask)
 }
 
-fn fetch(place: &Place, servers: &Servers, unreachable: Unreachable) -> Result<(), Failure> {
+fn fetch(place: &Fixture, servers: &Servers, unreachable: Unreachable) -> Result<(), Failure> {
     let ask = |line: &str| servers.ask(line);
     fetch::fetch(&place.workspace, &place.compiled, unreachable, &ask)
 }
 
-fn value(place: &Place, path: &str) -> String {
+fn value(place: &Fixture, path: &str) -> String {
     store::parse(&place.read(path)).0[PASSWORD].0.clone()
 }
 
 #[track_caller]
-fn refuses<T: std::fmt::Debug>(result: Result<T, Failure>, says: &str) -> String {
+fn refuses<T: std::fmt::Debug>(result: Result<T, Failure>, expected: &str) -> String {
     let why = format!("{:?}", result.unwrap_err());
-    assert!(why.contains(says), "{why}");
+    assert!(why.contains(expected), "{why}");
     why
 }
 
 /// Both clones would give the hosts the same files, also after what a rollout does first.
 #[track_caller]
-fn assert_same(first: &Place, second: &Place) {
+fn assert_same(first: &Fixture, second: &Fixture) {
     let (workspace, compiled) = (&second.workspace, &second.compiled);
     let diff = format!("diff -r . {}", first.path("hosts"));
     second.sh("hosts", &diff);
-    assert_eq!(lacks(workspace, compiled).unwrap(), Lacks::default());
-    must_be_deployed(workspace, compiled).unwrap();
-    keep(workspace, compiled, Scope::Deployed, Absent::Named).unwrap();
+    assert_eq!(
+        missing_secrets(workspace, compiled).unwrap(),
+        MissingSecrets::default()
+    );
+    ensure_deployed(workspace, compiled).unwrap();
+    reconcile(workspace, compiled, Scope::Deployed, MissingPolicy::Named).unwrap();
     second.sh("hosts", &diff);
 }
 
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn a_fresh_clone_invents_nothing_for_a_cluster_that_runs() {
-    let ((first, servers), second) = (running(), Place::new());
-    let lacks = lacks(&second.workspace, &second.compiled).unwrap();
+    let ((first, servers), second) = (running(), Fixture::new());
+    let lacks = missing_secrets(&second.workspace, &second.compiled).unwrap();
     assert!(lacks.ca && lacks.secrets.contains(PASSWORD));
     refuses(guard(&second, &servers, Unreachable::Ignored), FETCH);
     assert!(!second.workspace.generated.exists());
@@ -85,18 +88,21 @@ fn a_fresh_clone_invents_nothing_for_a_cluster_that_runs() {
     // They are for a cluster that has no CA yet.
     servers.sh("rm -r node-*/opt/lurus/shop/provided");
     guard(&second, &servers, Unreachable::Refused).unwrap();
-    refuses(guard(&Place::new(), &servers, Unreachable::Refused), FETCH);
+    refuses(
+        guard(&Fixture::new(), &servers, Unreachable::Refused),
+        FETCH,
+    );
 }
 
 #[test]
 fn only_hosts_whose_keys_ssh_knows_are_asked() {
-    let (place, servers) = (Place::new(), Servers::new());
+    let (place, servers) = (Fixture::new(), Servers::new());
     servers.sh("mkdir node-1 node-2; touch node-2/down");
     guard(&place, &servers, Unreachable::Refused).unwrap();
     assert_eq!(servers.sh("cat contacted"), "");
     let no_ssh = |line: &str| servers.ask(&format!("PATH=/nowhere; {line}"));
     let refused = Unreachable::Refused;
-    must_not_run(&place.workspace, &place.compiled, refused, &no_ssh).unwrap();
+    ensure_never_deployed(&place.workspace, &place.compiled, refused, &no_ssh).unwrap();
 
     servers.sh(r#"echo "node-1 $(cat key.pub)" >> known_hosts"#);
     guard(&place, &servers, Unreachable::Refused).unwrap();
@@ -116,7 +122,7 @@ fn only_hosts_whose_keys_ssh_knows_are_asked() {
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn after_a_fetch_a_rollout_has_nothing_to_do() {
-    let ((first, servers), mut second) = (running(), Place::new());
+    let ((first, servers), mut second) = (running(), Fixture::new());
     servers.sh("cd node-2/opt/lurus/shop; mkdir provided/web; echo key > provided/web/tls.key");
     fetch(&second, &servers, Unreachable::Refused).unwrap();
     assert_eq!(second.read("provided/web/tls.key"), "key\n");
@@ -143,20 +149,20 @@ fn after_a_fetch_a_rollout_has_nothing_to_do() {
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn up_neither_hides_a_running_cluster_nor_loses_its_own_values() {
-    let ((first, servers), second) = (running(), Place::new());
+    let ((first, servers), second) = (running(), Fixture::new());
     let up = || {
-        keep(
+        reconcile(
             &second.workspace,
             &second.compiled,
             Scope::Local,
-            Absent::Named,
+            MissingPolicy::Named,
         )
         .unwrap()
     };
     let own = up().values[PASSWORD].clone();
     assert!(!second.path(".env").exists());
     assert!(!second.path("hosts").exists() && !second.path(CURRENT).exists());
-    let lacks = lacks(&second.workspace, &second.compiled).unwrap();
+    let lacks = missing_secrets(&second.workspace, &second.compiled).unwrap();
     assert!(lacks.ca && lacks.secrets.contains(PASSWORD));
     refuses(guard(&second, &servers, Unreachable::Refused), FETCH);
     fetch(&second, &servers, Unreachable::Refused).unwrap();
@@ -168,7 +174,7 @@ fn up_neither_hides_a_running_cluster_nor_loses_its_own_values() {
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn invented_secrets_go_into_a_backup_and_the_true_key_stays() {
-    let ((first, servers), second) = (running(), Place::new());
+    let ((first, servers), second) = (running(), Fixture::new());
     create_in(&second).unwrap();
     let key = format!("{CURRENT}/ca.key");
     let invented = [".env", &key].map(|path| second.read(path));
@@ -185,7 +191,7 @@ fn invented_secrets_go_into_a_backup_and_the_true_key_stays() {
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn the_intermediate_ca_of_a_team_is_fetched_too() {
-    let (first, second) = (Place::new(), Place::new());
+    let (first, second) = (Fixture::new(), Fixture::new());
     first.sh(CURRENT, &of_team(100, ""));
     let (first, servers) = deployed(first);
     fetch(&second, &servers, Unreachable::Refused).unwrap();
@@ -197,7 +203,7 @@ fn the_intermediate_ca_of_a_team_is_fetched_too() {
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn a_fetch_that_cannot_be_sure_writes_nothing_and_shows_no_value() {
-    let ((first, servers), second) = (running(), Place::new());
+    let ((first, servers), second) = (running(), Fixture::new());
     let refused = || fetch(&second, &servers, Unreachable::Refused);
     servers.sh(r#"echo "X='it is 1'" >> node-1/opt/lurus/shop/.env; echo X=other >> node-2/opt/lurus/shop/.env"#);
     let why = refuses(refused(), "X: one on node-1; another on node-2");
@@ -221,7 +227,7 @@ fn a_fetch_that_cannot_be_sure_writes_nothing_and_shows_no_value() {
 
 #[test]
 fn looking_at_the_end_of_certificates_writes_nothing() {
-    let place = Place::new();
+    let place = Fixture::new();
     create_in(&place).unwrap();
     place.sh(CURRENT, "rm */examined.txt");
     let plan = &place.compiled.plans[Hosts.name()];
@@ -244,7 +250,7 @@ fn a_restore_needs_the_keys_of_the_application_and_no_password() {
         ["BACKUPS_PASS", "COOKIES", "DATA_KEY"]
     );
 
-    let place = Place::new();
+    let place = Fixture::new();
     let store = place.path(".env");
     fs::create_dir_all(place.path("")).unwrap();
     let create = |edited| {
@@ -252,20 +258,20 @@ fn a_restore_needs_the_keys_of_the_application_and_no_password() {
             &place.workspace,
             compiled,
             Scope::Deployed,
-            Absent::Named,
+            MissingPolicy::Named,
             edited,
         )
     };
     let by_hand = "BACKUPS_PASS=ThePassphraseOfTheLostSite123456\n";
-    file::put(&store, by_hand).unwrap();
-    for edited in [Edited::Refused, Edited::Held] {
+    file::write_private(&store, by_hand).unwrap();
+    for edited in [EditPolicy::Refused, EditPolicy::Held] {
         refuses(create(edited).map(drop), "COOKIES=…, DATA_KEY=…");
         assert_eq!(place.read(".env"), by_hand);
     }
-    let said = create(Edited::Copied).unwrap().to_keep(compiled);
-    assert!(said.contains("DATA_KEY is new"), "{said}");
+    let message = create(EditPolicy::Copied).unwrap().storage_advice(compiled);
+    assert!(message.contains("DATA_KEY is new"), "{message}");
 
     // A running cluster may get another key.
-    file::put(&store, &place.read(".env").replace("DATA_KEY=", "#")).unwrap();
-    assert_eq!(create(Edited::Held).unwrap().made, ["DATA_KEY"]);
+    file::write_private(&store, &place.read(".env").replace("DATA_KEY=", "#")).unwrap();
+    assert_eq!(create(EditPolicy::Held).unwrap().created, ["DATA_KEY"]);
 }

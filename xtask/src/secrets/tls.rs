@@ -21,9 +21,9 @@ use lurus_spec::plan::{Content, Plan, Platform as _, Tls};
 use lurus_spec::targets::hosts::Hosts;
 use lurus_spec::targets::{TARGETS, Target};
 
-use self::ca::{Authority, CERTIFICATE};
+use self::ca::{CERTIFICATE, CertificateAuthority};
 use super::certificate::now;
-use super::provided::{FOLDER, make_private, put_readable};
+use super::provided::{FOLDER, make_private, write_readable};
 use super::scope::Scope;
 use crate::repo::workspace::Workspace;
 use crate::system::outcome::Failure;
@@ -32,7 +32,7 @@ use crate::system::terminal::{WARNING, eprint};
 
 pub(super) use self::ca::NOTE;
 pub(super) use self::fetched::Fetched;
-pub(crate) use self::rotation::Trial;
+pub(crate) use self::rotation::CanaryBackup;
 pub(super) use self::shared::SharedFiles;
 pub(crate) use self::store::Store;
 
@@ -192,13 +192,13 @@ pub(crate) fn renew_if_due(
 /// Fills an empty folder with files as a member has them, of an authority that is only for this.
 pub(crate) fn make(folder: &Utf8Path) -> Result<(), Failure> {
     let (own, now) = (folder.with_extension("authority"), now());
-    let authority = Authority::make(&own, "test", now)?;
+    let ca = CertificateAuthority::make(&own, "test", now)?;
     let names = BTreeSet::from(["example.com".to_owned()]);
-    authority.issue("test", &names, now)?;
+    ca.issue("test", &names, now)?;
     for file in [Content::CHAIN, Content::KEY] {
-        put_readable(&folder.join(file), &fs::read(own.join("test").join(file))?)?;
+        write_readable(&folder.join(file), &fs::read(own.join("test").join(file))?)?;
     }
-    put_readable(&folder.join(CERTIFICATE), authority.roots.as_bytes()).map(drop)
+    write_readable(&folder.join(CERTIFICATE), ca.roots.as_bytes()).map(drop)
 }
 
 /// Gives a folder these files and no others; returns whether anything changed. The folder stays, because a container has it mounted.
@@ -208,7 +208,7 @@ fn fill(copy: &Utf8Path, files: &[(&str, String)], prunes: bool) -> Result<bool,
     make_private(private.expect("copies are among provided files"), copy)?;
     let mut changed = false;
     for (name, text) in files {
-        changed |= put_readable(&copy.join(name), text.as_bytes())?;
+        changed |= write_readable(&copy.join(name), text.as_bytes())?;
     }
     for path in entries(copy)?.into_iter().filter(|_| prunes) {
         if !files.iter().any(|(name, _)| path.ends_with(name)) {

@@ -9,7 +9,7 @@ use lurus_spec::report::nearest;
 
 use super::copies;
 use super::key_format::has_form;
-use super::store::Found;
+use super::store::StoreEntries;
 use crate::system::outcome::Failure;
 use crate::system::terminal::{WARNING, eprint};
 
@@ -36,8 +36,8 @@ pub(super) fn variable(
 /// Refuses values that cannot be used. A secret that others issue may be any text of one line. A generated value, or a value
 /// that replaces it, is used unchanged in YAML and shells, so it must mean the same in each. Most are also in URLs, where `+`,
 /// `/` and `=` mean something else: `in_urls` names them.
-pub(super) fn judge(
-    found: &Found,
+pub(super) fn validate(
+    found: &StoreEntries,
     secrets: &BTreeMap<String, &Secret>,
     in_urls: &BTreeSet<String>,
 ) -> Vec<String> {
@@ -61,7 +61,7 @@ pub(super) fn judge(
                 // Many programs print random bytes in base64.
                 false => ("+/=", " + / ="),
             };
-            let fits = |byte: u8| copies::is_plain(byte) || more.as_bytes().contains(&byte);
+            let fits = |byte: u8| copies::is_safe_byte(byte) || more.as_bytes().contains(&byte);
             let why = if !value.bytes().all(fits) {
                 format!("has a character other than A-Z a-z 0-9 . _ ~ -{shown} (quotes and spaces count)")
             } else if value.len() < SHORTEST {
@@ -77,7 +77,11 @@ pub(super) fn judge(
 }
 
 /// Warns about quotes, spaces and comments around third-party secrets: other `.env` files drop them, but here they are part of the value.
-pub(super) fn warn_of_syntax(found: &Found, secrets: &BTreeMap<String, &Secret>, shown: &Utf8Path) {
+pub(super) fn warn_of_syntax(
+    found: &StoreEntries,
+    secrets: &BTreeMap<String, &Secret>,
+    display_path: &Utf8Path,
+) {
     for (name, (value, line)) in found {
         if secrets
             .get(name)
@@ -88,7 +92,7 @@ pub(super) fn warn_of_syntax(found: &Found, secrets: &BTreeMap<String, &Secret>,
         }
         let warn = |why: String| {
             eprint(&format!(
-                "{WARNING}warning:{WARNING:#} {shown}, line {line}: {why}\n"
+                "{WARNING}warning:{WARNING:#} {display_path}, line {line}: {why}\n"
             ))
         };
         let is_quoted = |text: &str| {
@@ -115,9 +119,9 @@ pub(super) fn warn_of_syntax(found: &Found, secrets: &BTreeMap<String, &Secret>,
 
 #[cfg(test)]
 mod tests {
-    use lurus_spec::model::KeyForm;
+    use lurus_spec::model::KeyFormat;
 
-    use super::super::key_format::{MADE, random};
+    use super::super::key_format::{GENERATED_LENGTH, random};
     use super::super::store::parse;
     use super::super::store::tests::secret;
     use super::*;
@@ -127,7 +131,7 @@ mod tests {
         let values: BTreeSet<String> = (0..100).map(|_| random(None).unwrap()).collect();
         assert_eq!(values.len(), 100);
         for value in &values {
-            assert_eq!(value.len(), MADE);
+            assert_eq!(value.len(), GENERATED_LENGTH);
             assert!(value.bytes().all(|byte| byte.is_ascii_alphanumeric()));
         }
         let used: BTreeSet<char> = values.iter().flat_map(|value| value.chars()).collect();
@@ -138,7 +142,7 @@ mod tests {
     fn what_others_gave_may_be_any_line() {
         let (own, given) = (secret("own", None), secret("hook", Some("its console")));
         let secrets = BTreeMap::from([("HOOK".to_owned(), &given), ("OWN".to_owned(), &own)]);
-        let judged = |text: &str| judge(&parse(text).0, &secrets, &BTreeSet::new());
+        let validated = |text: &str| validate(&parse(text).0, &secrets, &BTreeSet::new());
         for value in [
             "x",
             "it's $HOME",
@@ -147,12 +151,12 @@ mod tests {
             "密码",
             "sixteen:and:more:of:them",
         ] {
-            let problems = judged(&format!("\u{FEFF}HOOK={value}\r\n"));
+            let problems = validated(&format!("\u{FEFF}HOOK={value}\r\n"));
             assert!(problems.is_empty(), "{value}: {problems:?}");
-            assert!(!judged(&format!("OWN={value}")).is_empty(), "{value}");
+            assert!(!validated(&format!("OWN={value}")).is_empty(), "{value}");
         }
         for value in ["a\0b", "a\rb"] {
-            let problems = judged(&format!("HOOK={value}"));
+            let problems = validated(&format!("HOOK={value}"));
             assert!(problems[0].starts_with("line 1: the value of HOOK has a line break or a NUL"));
         }
     }
@@ -160,13 +164,13 @@ mod tests {
     #[test]
     fn a_key_keeps_its_form() {
         let key = Secret {
-            form: Some(KeyForm::Hex(32)),
+            form: Some(KeyFormat::Hex(32)),
             ..secret("key", None)
         };
         let secrets = BTreeMap::from([("KEY".to_owned(), &key)]);
         let problems = |value: String| {
             let found = parse(&format!("KEY={value}")).0;
-            judge(&found, &secrets, &BTreeSet::new())
+            validate(&found, &secrets, &BTreeSet::new())
         };
         assert!(problems(random(key.form).unwrap()).is_empty());
         let other = problems(random(None).unwrap());
@@ -177,13 +181,13 @@ mod tests {
     fn base64_is_accepted_where_no_url_reads_it() {
         let own = secret("own", None);
         let secrets = BTreeMap::from([("OWN".to_owned(), &own)]);
-        let judged = |in_urls: &[&str]| {
+        let validated = |in_urls: &[&str]| {
             let in_urls = in_urls.iter().map(ToString::to_string).collect();
             // As `openssl rand -base64 32` prints it.
             let found = parse("OWN=q1Zl3/3vYhTn+0Wm8V0T0kz4xqk2mB7e5m0yqJrXv2E=").0;
-            judge(&found, &secrets, &in_urls)
+            validate(&found, &secrets, &in_urls)
         };
-        assert!(judged(&[]).is_empty());
-        assert_eq!(judged(&["OWN"]).len(), 1);
+        assert!(validated(&[]).is_empty());
+        assert_eq!(validated(&["OWN"]).len(), 1);
     }
 }

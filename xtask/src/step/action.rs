@@ -2,12 +2,12 @@
 
 use super::StepKind::{self, Change, Check, Migration, Prepare, Removal, Restart, Wait};
 use super::subject::{Outgoing, Subject, hosts, names, sorted_names};
-use super::{Does, Effect, Purpose, Reason};
+use super::{Effect, EffectKind, Purpose, Reason};
 
 /// The effects of an action that no running member notices, or that only changes what it has loaded.
 const NONE: Vec<Effect> = Vec::new();
 
-const RESTART: [Does; 3] = [Does::Drain, Does::Stop, Does::Start];
+const RESTART: [EffectKind; 3] = [EffectKind::Drain, EffectKind::Stop, EffectKind::Start];
 
 /// Defines [`Action`] from rows of the form `Variant(fields) => kind, (ID), (title), effects;`. ID and title are arguments of `format!`.
 macro_rules! actions {
@@ -48,18 +48,18 @@ actions! {
     // Members.
     /// They are on one host. `orphans` are no longer described, and make room for them.
     Restart(members: Vec<Outgoing>, reason: Reason, orphans: Vec<Subject>) => Restart, ("restart/{}", names(members)),
-        ("{} on {}{}", names(members), hosts(members), reason.suffix()), [each(orphans, &[Does::Stop]), restarted(members)].concat();
+        ("{} on {}{}", names(members), hosts(members), reason.suffix()), [each(orphans, &[EffectKind::Stop]), restarted(members)].concat();
     Resume(member: Subject) => Change, ("resume/{member}"), ("{}, which an earlier run has started", member.instance),
-        member.gets([Does::Start]);
-    Stop(member: Subject) => Restart, ("stop/{member}"), ("stop {member}"), member.gets([Does::Drain, Does::Stop]);
-    Start(member: Subject) => Restart, ("start/{member}"), ("start {member}"), member.gets([Does::Start]);
+        member.effects([EffectKind::Start]);
+    Stop(member: Subject) => Restart, ("stop/{member}"), ("stop {member}"), member.effects([EffectKind::Drain, EffectKind::Stop]);
+    Start(member: Subject) => Restart, ("start/{member}"), ("start {member}"), member.effects([EffectKind::Start]);
     RollBack(member: Subject) => Restart, ("roll-back/{member}"), ("{} returns to its former version", member.instance),
-        member.gets(RESTART);
+        member.effects(RESTART);
     RollBackAll(component: String, members: Vec<Subject>) => Restart, ("roll-back/{component}"), ("{component} returns to its former version"),
         each(members, &RESTART);
-    StepDown(primary: Subject) => Change, ("step-down/{primary}"), ("{primary} steps down"), primary.gets([Does::SwitchOver]);
+    StepDown(primary: Subject) => Change, ("step-down/{primary}"), ("{primary} steps down"), primary.effects([EffectKind::SwitchOver]);
     FailBack(members: Vec<Subject>) => Change, ("fail-back/{}", names(members)), ("failback to {}", names(members)), NONE;
-    Drain(members: Vec<Subject>) => Change, ("drain"), ("drain {}", sorted_names(members)), each(members, &[Does::Drain]);
+    Drain(members: Vec<Subject>) => Change, ("drain"), ("drain {}", sorted_names(members)), each(members, &[EffectKind::Drain]);
     EndDrain(members: Vec<String>) => Change, ("end-drain"), ("end the drain of {}", members.join(", ")), NONE;
     KeepOut(members: Vec<String>) => Change, ("keep-out"),
         ("the other load balancers keep {} out until a rollout has caught up", members.join(", ")), NONE;
@@ -83,26 +83,26 @@ actions! {
     Declared(id: String, kind: StepKind, title: String) => *kind, ("{id}"), ("{title}"), NONE;
     /// The same for one that stops or starts members.
     DeclaredRestart(step: Box<Action>, stops: Vec<Subject>, starts: Vec<Subject>) => step.kind(), ("{}", step.id()),
-        ("{}", step.title()), [each(stops, &[Does::Stop]), each(starts, &[Does::Start])].concat();
+        ("{}", step.title()), [each(stops, &[EffectKind::Stop]), each(starts, &[EffectKind::Start])].concat();
     RestartClient(restart: Box<Action>) => restart.kind(), ("{}", restart.id()), ("restart {}", restart.title()), restart.effects();
 
     /// `guard` is the line that the hosts keep.
     AwaitRestore(store: String, guard: String) => Change, ("await-restore/{store}"),
         ("the hosts note that {store} waits for its restore"), NONE;
     StopClients(store: String, members: Vec<Subject>) => Change, ("stop-clients/{store}"),
-        ("stop the services that use {store}"), each(members, &[Does::Stop]);
+        ("stop the services that use {store}"), each(members, &[EffectKind::Stop]);
 
     // Membership.
     Join(member: Subject) => Change, ("join/{member}"), ("{member} joins {}", member.group),
-        member.gets([Does::Stop, Does::Start, Does::Join]);
+        member.effects([EffectKind::Stop, EffectKind::Start, EffectKind::Join]);
     /// They start in a later step.
     Admit(members: Vec<Subject>, component: String) => Change, ("join/{}", names(members)),
         ("{} joins {component}", names(members)), NONE;
     /// `entry` is what the store's list calls it.
     Leave(member: Subject, entry: String) => Removal, ("leave/{member}/{}", member.instance.host),
-        ("{entry} leaves {}", member.group), member.gets([Does::Leave]);
+        ("{entry} leaves {}", member.group), member.effects([EffectKind::Leave]);
     Forget(member: Subject, component: String) => Removal, ("leave/{member}"), ("{member} leaves {component}"),
-        member.gets([Does::Forget]);
+        member.effects([EffectKind::Forget]);
     HandOver(member: Subject) => Change, ("hand-over/{member}"), ("{} hands over its data", member.instance), NONE;
     SetAside(member: Subject) => Change, ("set-aside/{member}"), ("set the old volumes of {} aside", member.instance), NONE;
     Release(member: Subject) => Change, ("release/{member}"), ("{} releases the name {member}", member.group), NONE;
@@ -122,7 +122,7 @@ actions! {
     CopyLive(from: String, to: String) => Prepare, ("copy-live/{from}/{to}"),
         ("copy the volumes of {from} to {to} through this machine, while their members run"), NONE;
     SwitchOver(member: Subject) => Change, ("switch-over/{member}"),
-        ("switch over if {} is the primary", member.instance), member.gets([Does::SwitchOver]);
+        ("switch over if {} is the primary", member.instance), member.effects([EffectKind::SwitchOver]);
     Vacate(host: String) => Change, ("vacate/{host}"), ("{host} stops its timers, and gives up any virtual IP"), NONE;
     Remove(members: Vec<Outgoing>) => Removal, ("remove/{}", sorted_names(members)),
         ("stop {} on {}", sorted_names(members), hosts(members)), removed(members);
@@ -139,7 +139,7 @@ actions! {
     OpenFirewall(host: String) => Change, ("open-firewall/{host}"), ("the firewall of {host} admits the new connections"), NONE;
     SetUp(host: String) => Change, ("set-up/{host}"), ("set up the system of {host}"), NONE;
     Finish(host: String, orphans: Vec<Subject>) => Change, ("finish/{host}"), ("{host} finishes the rollout"),
-        each(orphans, &[Does::Stop]);
+        each(orphans, &[EffectKind::Stop]);
     NoteSettings(host: String) => Prepare, ("note-settings/{host}"), ("{host} notes the deployed settings"), NONE;
     NoteCaughtUp => Change, ("note-caught-up"), ("note that the hosts have caught up with the last rotation"), NONE;
     SeedCertificates(host: String) => Change, ("seed-certificates/{host}"), ("{host} gets the certificates in use"), NONE;
@@ -168,14 +168,14 @@ actions! {
     TakeOut(host: String, purpose: Purpose) => Change, ("take-out/{host}"), ("{host} is taken out of service"), NONE;
     MovePrimaries(host: String, component: String, members: Vec<Subject>) => Change,
         ("move-primaries/{host}/{component}"), ("move any primary of {component} away from {host}"),
-        each(members, &[Does::SwitchOver]);
+        each(members, &[EffectKind::SwitchOver]);
     StopHost(host: String, members: Vec<Subject>) => Restart, ("stop-host/{host}"), ("the members on {host} stop"),
-        each(members, &[Does::Stop]);
+        each(members, &[EffectKind::Stop]);
     /// Its members have stopped before.
     Reboot(host: String) => Restart, ("reboot/{host}"), ("{host} reboots"), NONE;
     /// At the end of a maintenance, it also abandons a reboot.
     PutBack(host: String, members: Vec<Subject>, ends: Purpose) => Restart, ("put-back/{host}"),
-        ("{host} is put back into service"), each(members, &[Does::Start]);
+        ("{host} is put back into service"), each(members, &[EffectKind::Start]);
     Unmark(host: String) => Change, ("unmark/{host}"), ("{host} is done"), NONE;
 
     // Kubernetes.
@@ -197,7 +197,7 @@ actions! {
     ApplyEdge => Change, ("apply-edge"), ("the edge"), NONE;
     /// Kubernetes replaces them one at a time, which interrupts only the `sole` members of their groups.
     AwaitPods(component: String, sole: Vec<Subject>) => Change, ("await-pods/{component}"),
-        ("wait for the pods of {component}"), each(sole, &[Does::Stop, Does::Start]);
+        ("wait for the pods of {component}"), each(sole, &[EffectKind::Stop, EffectKind::Start]);
     AwaitTasks => Wait, ("await-tasks"), ("tasks have finished"), NONE;
     /// The checker follows only groups that are described.
     Prune => Removal, ("prune"), ("delete what is no longer described; volumes stay"), NONE;
@@ -214,9 +214,9 @@ actions! {
     TellSecrets(member: String, secrets: String, purpose: &'static str) => Change, ("tell/{member}/{secrets}"),
         ("{secrets} for {member}{purpose}"), NONE;
     TryCertificate(member: Subject, restarts: bool) => Change, ("try-certificate/{member}"), ("{member} tries a new certificate first"),
-        if *restarts { member.gets([Does::Stop, Does::Start]) } else { NONE };
+        if *restarts { member.effects([EffectKind::Stop, EffectKind::Start]) } else { NONE };
     RestoreCertificate(member: Subject, restarts: bool) => Change, ("restore-certificate/{member}"),
-        ("{member} gets its old certificate back"), if *restarts { member.gets([Does::Stop, Does::Start]) } else { NONE };
+        ("{member} gets its old certificate back"), if *restarts { member.effects([EffectKind::Stop, EffectKind::Start]) } else { NONE };
     SendCertificates(to: String) => Change, ("send-certificates/{to}"), ("{to} receives the new files"), NONE;
     ReloadCertificates(member: String) => Change, ("reload-certificates/{member}"), ("{member} reloads them"), NONE;
     AwaitReloads => Change, ("await-reloads"), ("wait for the reloads to take effect"), NONE;
@@ -238,14 +238,14 @@ impl Action {
     }
 }
 
-fn each(members: &[Subject], does: &[Does]) -> Vec<Effect> {
-    Vec::from_iter(members.iter().flat_map(|one| one.gets(does.to_vec())))
+fn each(members: &[Subject], does: &[EffectKind]) -> Vec<Effect> {
+    Vec::from_iter(members.iter().flat_map(|one| one.effects(does.to_vec())))
 }
 
 fn restarted(members: &[Outgoing]) -> Vec<Effect> {
     let effects = members.iter().flat_map(|one| match one.is_running {
-        true => one.gets(RESTART),
-        false => one.member.gets([Does::Start]),
+        true => one.effects(RESTART),
+        false => one.member.effects([EffectKind::Start]),
     });
     effects.collect()
 }
@@ -253,16 +253,16 @@ fn restarted(members: &[Outgoing]) -> Vec<Effect> {
 fn removed(members: &[Outgoing]) -> Vec<Effect> {
     let effects = members
         .iter()
-        .flat_map(|one| one.gets([Does::Stop, Does::Abandon]));
+        .flat_map(|one| one.effects([EffectKind::Stop, EffectKind::Abandon]));
     effects.collect()
 }
 
 fn carried(old: &Outgoing, new: &Subject) -> Vec<Effect> {
-    let copy = new.gets([Does::CopyFrom(old.member.instance.clone())]);
+    let copy = new.effects([EffectKind::CopyFrom(old.member.instance.clone())]);
     [
-        old.gets([Does::Stop]),
+        old.effects([EffectKind::Stop]),
         copy,
-        old.member.gets([Does::Abandon]),
+        old.member.effects([EffectKind::Abandon]),
     ]
     .concat()
 }

@@ -9,11 +9,11 @@ use lurus_spec::plan::{Member, Workload};
 pub(crate) struct Effect {
     pub(crate) group: String,
     pub(crate) to: Instance,
-    pub(crate) does: Does,
+    pub(crate) kind: EffectKind,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Does {
+pub(crate) enum EffectKind {
     /// If it is the primary, another member takes over.
     SwitchOver,
     /// Load balancers send it no more requests.
@@ -80,11 +80,11 @@ impl Subject {
         Vec::from_iter(members.iter().map(|(group, one)| Self::of(group, one)))
     }
 
-    pub(crate) fn gets(&self, all: impl IntoIterator<Item = Does>) -> Vec<Effect> {
-        let effects = all.into_iter().map(|does| Effect {
+    pub(crate) fn effects(&self, all: impl IntoIterator<Item = EffectKind>) -> Vec<Effect> {
+        let effects = all.into_iter().map(|kind| Effect {
             group: self.group.clone(),
             to: self.instance.clone(),
-            does,
+            kind,
         });
         effects.collect()
     }
@@ -107,9 +107,9 @@ pub(crate) struct Outgoing {
 
 impl Outgoing {
     /// These effects, after its switchover.
-    pub(super) fn gets(&self, all: impl IntoIterator<Item = Does>) -> Vec<Effect> {
-        let switchover = self.switches_over.then_some(Does::SwitchOver);
-        self.member.gets(switchover.into_iter().chain(all))
+    pub(super) fn effects(&self, all: impl IntoIterator<Item = EffectKind>) -> Vec<Effect> {
+        let switchover = self.switches_over.then_some(EffectKind::SwitchOver);
+        self.member.effects(switchover.into_iter().chain(all))
     }
 }
 

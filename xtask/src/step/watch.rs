@@ -5,13 +5,13 @@ use lurus_spec::plan::{Member, Plan, Workload};
 use lurus_spec::targets::Target;
 
 /// The line that succeeds if other members follow this one; `None` if its group has no such member.
-pub(crate) fn leads(
+pub(crate) fn leader_check(
     target: &dyn Target,
     plan: &Plan,
     workload: &Workload,
     member: &Member,
 ) -> Option<String> {
-    target.asks(plan, member, workload.leads.as_ref()?)
+    target.query_command(plan, member, workload.leads.as_ref()?)
 }
 
 /// Lines that succeed for the members of a component that others follow.
@@ -31,10 +31,10 @@ impl Watch {
         component: &Name,
         is_leader: bool,
     ) -> Option<Self> {
-        let own = plan
+        let members = plan
             .members()
             .filter(|(group, _)| &group.component == component);
-        let lines = own.filter_map(|(group, one)| leads(target, plan, group, one));
+        let lines = members.filter_map(|(group, one)| leader_check(target, plan, group, one));
         let lines: Vec<String> = lines.collect();
         (!lines.is_empty()).then(|| Self {
             component: component.to_string(),

@@ -8,14 +8,14 @@ use rustix::process::{Pid, test_kill_process};
 pub(crate) const ACCOUNT: &str = "$(id -un) on $(uname -n)";
 
 /// What a line prints in a shell of this machine; `None` if it fails. macOS has neither /proc nor /etc/hostname.
-fn here(line: &str) -> Option<String> {
+fn shell_output(line: &str) -> Option<String> {
     let output = Command::new("sh").args(["-c", line]).output().ok()?;
     let printed = String::from_utf8_lossy(&output.stdout).trim().to_owned();
     output.status.success().then_some(printed)
 }
 
 pub(crate) fn expanded(words: &str) -> String {
-    let text = here(&format!(r#"printf %s "{words}""#));
+    let text = shell_output(&format!(r#"printf %s "{words}""#));
     text.as_deref()
         .unwrap_or("unknown")
         .replace(char::is_control, " ")

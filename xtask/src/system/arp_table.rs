@@ -20,13 +20,13 @@ const KNOWN: usize = 13;
 pub(crate) fn warn(containers: usize) {
     let limit = fs::read_to_string(LIMIT).ok();
     let limit = limit.and_then(|text| text.trim().parse().ok());
-    if let Some(warning) = limit.and_then(|limit| too_few(containers, limit)) {
+    if let Some(warning) = limit.and_then(|limit| size_warning(containers, limit)) {
         eprint(&format!("{WARNING}warning:{WARNING:#} {warning}\n"));
     }
 }
 
 /// The warning for a table with this limit; `None` if the table is large enough.
-fn too_few(containers: usize, limit: usize) -> Option<String> {
+fn size_warning(containers: usize, limit: usize) -> Option<String> {
     let wanted = containers.saturating_mul(KNOWN);
     (wanted > limit).then(|| {
         // The kernel starts to remove entries at half of the limit, so the entries that are needed must stay below that.
@@ -46,12 +46,12 @@ mod tests {
 
     #[test]
     fn a_cluster_that_does_not_fit_is_told_what_to_type() {
-        assert_eq!(too_few(78, 1024), None);
+        assert_eq!(size_warning(78, 1024), None);
         assert_eq!(
-            too_few(116, 1024).unwrap(),
+            size_warning(116, 1024).unwrap(),
             "116 containers need about 1508 entries in the kernel's neighbour table, which has room for 1024: connections \
              will fail. Run `sudo sysctl -w net.ipv4.neigh.default.gc_thresh2=2048 net.ipv4.neigh.default.gc_thresh3=4096`"
         );
-        assert_eq!(too_few(116, 4096), None);
+        assert_eq!(size_warning(116, 4096), None);
     }
 }

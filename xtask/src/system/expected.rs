@@ -38,9 +38,9 @@ impl ExpectedOutput {
     /// The same, and what the line waits for in an operator's words.
     pub(crate) fn awaits(&self, what: &str, seconds: &str, typed: &str, expect: &str) -> String {
         let patterns = expected_patterns(expect, &self.names);
-        let words = ["awaits", what, seconds, typed].into_iter();
-        let words = words.chain(patterns.iter().map(String::as_str));
-        quoted(&words.collect::<Vec<_>>())
+        let args = ["awaits", what, seconds, typed].into_iter();
+        let args = args.chain(patterns.iter().map(String::as_str));
+        quoted(&args.collect::<Vec<_>>())
     }
 }
 
@@ -51,7 +51,7 @@ mod tests {
     use super::*;
 
     /// Whether a shell finds what is expected in what was printed.
-    fn is_shown(printed: &str, expect: &str) -> bool {
+    fn matches_output(printed: &str, expect: &str) -> bool {
         let names = ["pg-1", "pg-2", "10.0.0.11", "10.0.0.12"].map(str::to_owned);
         let expected = ExpectedOutput {
             names: names.into(),
@@ -69,7 +69,7 @@ mod tests {
     #[track_caller]
     fn check(printed: &str, expect: &str, expected: bool) {
         assert_eq!(
-            is_shown(printed, expect),
+            matches_output(printed, expect),
             expected,
             "{printed:?} {expect:?}"
         );

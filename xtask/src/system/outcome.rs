@@ -12,7 +12,7 @@ pub(crate) enum Verdict {
 }
 
 impl Verdict {
-    pub(crate) fn fine_if(is_fine: bool) -> Self {
+    pub(crate) fn ok_if(is_fine: bool) -> Self {
         if is_fine { Self::Fine } else { Self::Findings }
     }
 }

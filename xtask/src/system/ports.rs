@@ -24,15 +24,15 @@ pub(crate) fn offset(folder: &Utf8Path, plan: &Plan) -> Result<u16, Failure> {
     let Some(text) = text.filter(|text| !text.is_empty()) else {
         return Ok(0);
     };
-    let most = u16::MAX - published(plan).pop_last().unwrap_or(0);
+    let max = u16::MAX - published(plan).pop_last().unwrap_or(0);
     // A shell would read `010` as octal.
-    let is_valid = |offset: &u16| *offset <= most && offset.to_string() == text;
+    let is_valid = |offset: &u16| *offset <= max && offset.to_string() == text;
     text.parse().ok().filter(is_valid).ok_or_else(|| {
         Failure::Machine(format!(
-            "{PORT_OFFSET} in generated/{}/{} has to be one number from 0 to {most}, such as {}, without quotes, spaces or a comment",
+            "{PORT_OFFSET} in generated/{}/{} has to be one number from 0 to {max}, such as {}, without quotes, spaces or a comment",
             plan.folder,
             Local.secrets_file(),
-            most.min(10_000),
+            max.min(10_000),
         ))
     })
 }

@@ -15,7 +15,7 @@ use lurus_spec::targets::hosts::{Hosts, quoted};
 use lurus_spec::targets::k3s::K3s;
 
 pub(crate) use self::command::Root;
-pub(crate) use self::query::{ask, ask_with_code};
+pub(crate) use self::query::{ask, query_with_code};
 use crate::migrations::SHARED_KUBECONFIG;
 use crate::system::threads;
 
@@ -23,14 +23,14 @@ use crate::system::threads;
 const AT_ONCE: usize = 32;
 
 /// The same behind a jump host, whose sshd drops logins beyond ten at a time.
-const THROUGH_ONE: usize = 8;
+const MAX_VIA_JUMP_HOST: usize = 8;
 
 /// Whether hosts are reached through a jump host.
 static IS_RELAYED: AtomicBool = AtomicBool::new(false);
 
 /// Asks ssh whether it reaches these hosts through another one, and then opens fewer connections at a time.
 pub(crate) fn mind_jump_hosts(hosts: &[&str]) {
-    if hosts.len() <= THROUGH_ONE {
+    if hosts.len() <= MAX_VIA_JUMP_HOST {
         return;
     }
     let relayed = each(hosts, |host| {
@@ -65,9 +65,9 @@ pub(crate) struct Alias {
 pub(crate) fn ssh_function_with(plan: &Plan, aliases: &[&Alias]) -> String {
     let aliases = aliases.iter().map(|Alias { name, host, options }| {
         let options = Vec::from_iter(options.iter().map(|option| format!("-o{option}")));
-        let words = [name, host].into_iter().chain(&options).map(String::as_str);
-        let words = quoted(&Vec::from_iter(words));
-        format!("            {name}) connect_as \"${{is_shared:+$inventory_id.$word}}\" {words} \"$@\"; return ;;\n")
+        let args = [name, host].into_iter().chain(&options).map(String::as_str);
+        let args = quoted(&Vec::from_iter(args));
+        format!("            {name}) connect_as \"${{is_shared:+$inventory_id.$word}}\" {args} \"$@\"; return ;;\n")
     });
     let aliases: String = aliases.collect();
     let said = plan.inventory.hosts().iter().filter_map(|host| {
@@ -122,13 +122,13 @@ pub(crate) fn prefer_kubeconfig(files: &str) -> String {
 /// Calls a function for each value, for many values at the same time, and returns the results in the order of the values.
 pub(crate) fn each<T: Sync, R: Send>(values: &[T], work: impl Fn(&T) -> R + Sync) -> Vec<R> {
     match IS_RELAYED.load(Ordering::Relaxed) {
-        true => few(THROUGH_ONE, values, work),
-        false => few(AT_ONCE, values, work),
+        true => map_limited(MAX_VIA_JUMP_HOST, values, work),
+        false => map_limited(AT_ONCE, values, work),
     }
 }
 
 /// The same, for this many values at the same time: all of them ask one server.
-pub(crate) fn few<T: Sync, R: Send>(
+pub(crate) fn map_limited<T: Sync, R: Send>(
     at_once: usize,
     values: &[T],
     work: impl Fn(&T) -> R + Sync,
@@ -170,8 +170,9 @@ mod tests {
         let functions = ssh_function(&compiled.plans["hosts"]);
         let double = r#"command() { case $* in *'-G bastion') echo controlpath /x ;; *lurus-login*) ;; *) echo "$@" ;; esac; }"#;
         let socket = |line: &str| {
-            let said = ask(&format!("{functions}{double}; {line}")).unwrap();
-            said.split(' ')
+            let output = ask(&format!("{functions}{double}; {line}")).unwrap();
+            output
+                .split(' ')
                 .find_map(|word| Some(word.strip_prefix("-oControlPath=")?.to_owned()))
         };
         assert_eq!(

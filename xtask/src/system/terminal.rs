@@ -15,7 +15,7 @@ pub(crate) const ERROR: Style = AnsiColor::Red.on_default().bold();
 /// For text that needs attention.
 pub(crate) const WARNING: Style = AnsiColor::Yellow.on_default().bold();
 /// For text about success and new things.
-pub(crate) const GOOD: Style = AnsiColor::Green.on_default().bold();
+pub(crate) const SUCCESS: Style = AnsiColor::Green.on_default().bold();
 /// A heading.
 pub(crate) const HEADING: Style = Style::new().bold();
 

@@ -1,7 +1,7 @@
 use quote::quote;
 use syn::{Type, parse_quote};
 
-use super::{Wrapped, readable};
+use super::{FieldType, readable};
 
 #[test]
 fn types_read_without_paths() {
@@ -19,10 +19,10 @@ fn types_read_without_paths() {
 
 #[test]
 fn the_wrapper_is_found_behind_any_path() {
-    let inner = |ty: Type| match Wrapped::read(&ty) {
-        Some(Wrapped::Optional(ty)) => format!("optional {}", readable(ty)),
-        Some(Wrapped::Each(ty)) => format!("each {}", readable(ty)),
-        Some(Wrapped::Required(ty)) => format!("required {}", readable(ty)),
+    let inner = |ty: Type| match FieldType::read(&ty) {
+        Some(FieldType::Optional(ty)) => format!("optional {}", readable(ty)),
+        Some(FieldType::Each(ty)) => format!("each {}", readable(ty)),
+        Some(FieldType::Required(ty)) => format!("required {}", readable(ty)),
         None => "no option".to_owned(),
     };
     assert_eq!(inner(parse_quote!(Option<Setting<Port>>)), "optional Port");

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::timed_claims;
 use crate::check::address_lists::unexpected_lists;
-use crate::component::{Component, Declarations, EndpointRef, Group, Site, Way, name_of};
+use crate::component::{Component, Declarations, EndpointRef, Group, ProxyChoice, Site, name_of};
 use crate::literal::Name;
 use crate::localization::Words;
 use crate::product::rules::failover::pause_of;
@@ -36,22 +36,23 @@ pub(crate) fn client_conditions<'a>(
         let needs = declaration.needs.iter();
         for need in needs.filter(|need| given.contains(&need.endpoint)) {
             let group = declaration.group(&need.group);
-            let Some(way) = Way::of(declarations, group, &need.endpoint) else {
+            let Some(connection_path) = ProxyChoice::of(declarations, group, &need.endpoint) else {
                 continue;
             };
             let server = &need.endpoint.component;
             let is_optional = declaration.optional.contains(&need.endpoint);
             let claims = |hosts| timed_claims(site, declarations, client, &hosts);
-            let waits = match &way {
-                Way::Each(to) => {
-                    (is_optional || way.is_list()) && !claims(to.group.hosts()).is_empty()
+            let waits = match &connection_path {
+                ProxyChoice::Each(to) => {
+                    (is_optional || connection_path.is_list())
+                        && !claims(to.group.hosts()).is_empty()
                 }
-                Way::Distant { entrance, .. } => {
-                    is_optional && !claims(entrance.group.hosts()).is_empty()
+                ProxyChoice::Remote { entry_point, .. } => {
+                    is_optional && !claims(entry_point.group.hosts()).is_empty()
                 }
                 // The member on its own host is there. But if the claim leaves it out, it may wait for one on any host.
-                Way::Beside(_) => {
-                    let groups = declarations.values().flat_map(|own| &own.groups);
+                ProxyChoice::Colocated(_) => {
+                    let groups = declarations.values().flat_map(|declared| &declared.groups);
                     is_optional
                         && claims(groups.flat_map(Group::hosts).collect())
                             .iter()

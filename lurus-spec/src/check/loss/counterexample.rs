@@ -4,10 +4,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 
-use super::topology::{Condition, Domain, Growth, Share, Topology};
-use super::{SHOWN, SURVIVES, left};
+use super::topology::{Condition, Domain, DomainMembers, MinimumRule, Topology};
+use super::{MAX_LISTED, SURVIVES, survivors};
 use crate::component::{
-    Declaration, Group, HttpRoute, More, Value, View, at_each, name_of, ticked,
+    Declaration, Group, HttpRoute, ScaleOut, Value, View, at_each, name_of, ticked,
 };
 use crate::literal::Name;
 use crate::localization::Language;
@@ -22,7 +22,7 @@ pub(super) fn stopped<'a>(
     component: &'a Name,
 ) -> Option<Diagnostic> {
     let (kind, except) = (claim.value.domain, &claim.value.except);
-    let broken: Vec<(&Condition<'a>, Vec<Share<'a>>)> = topology
+    let broken: Vec<(&Condition<'a>, Vec<DomainMembers<'a>>)> = topology
         .conditions(component)
         .iter()
         .filter_map(|condition| {
@@ -78,16 +78,16 @@ pub(super) fn stopped<'a>(
         .secondary(claim.origin.clone(), "this is what the cluster claims")
         .note(format!(
             "`{component}` needs {}: {}",
-            condition.what,
-            what_is_left(condition, lost)
+            condition.description,
+            survivors_text(condition, lost)
         ));
     for (other, lost) in &broken {
         if !std::ptr::eq(*other, *condition) {
             finding = finding.note(format!(
                 "losing {} leaves it without {} as well: {}",
                 domains(kind, lost),
-                other.what,
-                what_is_left(other, lost)
+                other.description,
+                survivors_text(other, lost)
             ));
         }
     }
@@ -105,7 +105,7 @@ pub(super) fn stopped<'a>(
             ticked(dependents.iter())
         ));
     }
-    let remedy = remedy(view, topology, &claim.value, component, condition);
+    let remedy = fix_advice(view, topology, &claim.value, component, condition);
     if !left_out {
         let accept = format!(
             "accept the downtime, with `{}` in the claim",
@@ -183,7 +183,7 @@ fn needs_by_value<'v>(
         .filter(|(other, declaration)| {
             other.values().iter().any(leads)
                 && declaration
-                    .vital()
+                    .required_needs()
                     .any(|need| &need.endpoint.component == component)
         })
         .map(|(other, _)| name_of(*other))
@@ -194,7 +194,7 @@ fn needs_by_value<'v>(
 fn placements<'a>(
     condition: &Condition<'a>,
     kind: FailureDomain,
-    lost: &[Share<'a>],
+    lost: &[DomainMembers<'a>],
 ) -> impl Iterator<Item = (&'a Origin, String)> + use<'a> {
     let mut texts: BTreeMap<&'a Origin, Vec<String>> = BTreeMap::new();
     for share in lost {
@@ -233,7 +233,7 @@ fn survived<'a>(
     topology: &Topology<'a>,
     component: &Name,
     kind: FailureDomain,
-    lost: &[Share<'a>],
+    lost: &[DomainMembers<'a>],
 ) -> Option<String> {
     match lost.len() {
         0 => None,
@@ -242,7 +242,7 @@ fn survived<'a>(
                 .conditions(component)
                 .iter()
                 .flat_map(|condition| {
-                    let may_go = condition.members.len().saturating_sub(condition.at_least);
+                    let may_go = condition.members.len().saturating_sub(condition.minimum);
                     let shares = topology.shares(condition, kind).into_iter();
                     shares.filter(move |share| share.members.len() > may_go)
                 })
@@ -256,7 +256,7 @@ fn survived<'a>(
             let of = format!("of {} {kind}s", all.len());
             Some(match harmless.len() {
                 0 => format!("{of}, it cannot survive the loss of any"),
-                1..=SHOWN => format!("{of}, it survives losing {}", joined(&harmless, "or")),
+                1..=MAX_LISTED => format!("{of}, it survives losing {}", joined(&harmless, "or")),
                 many => format!("{of}, it survives losing any one of {many} others"),
             })
         }
@@ -266,7 +266,7 @@ fn survived<'a>(
 }
 
 /// How to make a condition hold, or why nothing can.
-fn remedy<'a>(
+fn fix_advice<'a>(
     view: &View<'_>,
     topology: &Topology<'a>,
     claim: &Loss,
@@ -276,28 +276,36 @@ fn remedy<'a>(
     let (count, kind) = (claim.count, claim.domain);
     let mut declared = view.declared.iter();
     let declared = declared.find(|(other, _)| &other.meta().name.value == component);
-    let remedy =
-        declared.and_then(|(_, own)| own.remedies.get(condition.what.of(Language::English)));
+    let remedy = declared.and_then(|(_, candidate)| {
+        candidate
+            .remedies
+            .get(condition.description.of(Language::English))
+    });
     if let Some(remedy) = remedy {
         return Ok(remedy.clone());
     }
     if let ([only], Some((_, declaration))) = (condition.members.as_slice(), declared) {
-        match more(&only.name, declaration) {
-            More::WithHosts => {}
-            More::With(how) => return Ok(how.to_owned()),
-            More::Never => {
+        match scale_out_advice(&only.name, declaration) {
+            ScaleOut::WithHosts => {}
+            ScaleOut::With(how) => return Ok(how.to_owned()),
+            ScaleOut::Never => {
                 let only = &only.name;
                 return Err(format!("nothing replaces `{only}` automatically"));
             }
         }
     }
     if let Some(named) = &claim.named {
-        let (least, members) = (condition.at_least, &condition.members);
-        let groups = declared.map_or(&[][..], |(_, own)| own.groups.as_slice());
+        let (least, members) = (condition.minimum, &condition.members);
+        let groups = declared.map_or(&[][..], |(_, candidate)| candidate.groups.as_slice());
         let are_all = groups.iter().any(|group| {
             let mut counted = members.iter();
             group.members.len() == members.len()
-                && counted.all(|member| group.members.iter().any(|own| own.name == member.name))
+                && counted.all(|member| {
+                    group
+                        .members
+                        .iter()
+                        .any(|candidate| candidate.name == member.name)
+                })
         });
         let those = match (are_all, least) {
             (true, 1) => format!("1 member of `{component}`"),
@@ -315,24 +323,26 @@ fn remedy<'a>(
     let gone_at_best =
         |members: usize| count * (members / all.len()) + count.min(members % all.len());
     let holds =
-        |members: &usize| gone_at_best(*members) + condition.at_least_of(*members) <= *members;
+        |members: &usize| gone_at_best(*members) + condition.minimum_for(*members) <= *members;
 
     // With more than twice as many members as domains, spreading them cannot get any better.
-    let most = 2 * (all.len() + members) + 1;
+    let max = 2 * (all.len() + members) + 1;
     // The number of hosts has to be enough for the other conditions too: copies need two where masters need three.
     let mut conditions = topology.conditions(component).iter();
-    let majority = conditions.any(|condition| matches!(condition.growth, Growth::Majority));
+    let majority = conditions.any(|condition| matches!(condition.growth, MinimumRule::Majority));
     let needed = match condition.growth {
-        Growth::AllBut(spare) => (1..=2 * count + 2).find(|members| spare(*members) >= count),
-        Growth::Fixed | Growth::Majority => Some(if majority { 2 * count + 1 } else { count + 1 }),
+        MinimumRule::AllBut(spare) => (1..=2 * count + 2).find(|members| spare(*members) >= count),
+        MinimumRule::Fixed | MinimumRule::Majority => {
+            Some(if majority { 2 * count + 1 } else { count + 1 })
+        }
     };
     let Some(needed) = needed else {
         return Ok(format!(
             "claim less: no number of members lets `{component}` lose {count} of them in this mode"
         ));
     };
-    let Some(enough) = (members..=most).find(holds) else {
-        if matches!(condition.growth, Growth::AllBut(_)) && needed <= all.len() {
+    let Some(enough) = (members..=max).find(holds) else {
+        if matches!(condition.growth, MinimumRule::AllBut(_)) && needed <= all.len() {
             return Ok(format!(
                 "keep {} of the {members} members, each in a {kind} of its own",
                 all.len()
@@ -356,7 +366,7 @@ fn remedy<'a>(
     } else {
         needed
     };
-    let too_few = !hosts.is_empty() && hosts.len() < wanted && wanted <= SHOWN;
+    let too_few = !hosts.is_empty() && hosts.len() < wanted && wanted <= MAX_LISTED;
     if too_few && kind == FailureDomain::Host {
         let others = able(view, condition).map(|host| host.name.as_str());
         let others: Vec<&str> = others
@@ -403,7 +413,7 @@ fn remedy<'a>(
             };
             return Ok(format!(
                 "spread {}: move `{}` to {place}, which has {carries} of them",
-                condition.what, member.name
+                condition.description, member.name
             ));
         }
     }
@@ -427,14 +437,16 @@ fn able<'v>(view: &View<'v>, condition: &Condition<'_>) -> impl Iterator<Item = 
 
 /// How to add members beside the only member that counts. If the description gives this member a role, other members cannot
 /// replace it.
-fn more(only: &Name, declaration: &Declaration) -> More {
+fn scale_out_advice(only: &Name, declaration: &Declaration) -> ScaleOut {
     let mut endpoints = declaration.endpoints.iter();
     if endpoints.any(|endpoint| endpoint.holder() == Some(only)) {
-        return More::Never;
+        return ScaleOut::Never;
     }
     let mut groups = declaration.groups.iter();
     let has = |group: &&Group| group.members.iter().any(|member| &member.name == only);
-    groups.find(has).map_or(More::WithHosts, |group| group.more)
+    groups
+        .find(has)
+        .map_or(ScaleOut::WithHosts, |group| group.scale_out)
 }
 
 /// The call that excepts a component from a claim, with the most likely name of its variable.
@@ -443,22 +455,22 @@ pub(super) fn except_call(component: &Name) -> String {
 }
 
 /// `host node-2`, `hosts node-1 and node-2`
-fn domains(kind: FailureDomain, lost: &[Share<'_>]) -> String {
+fn domains(kind: FailureDomain, lost: &[DomainMembers<'_>]) -> String {
     let names: Vec<Domain<'_>> = lost.iter().map(|share| share.domain).collect();
     let plural = if names.len() == 1 { "" } else { "s" };
     format!("{kind}{plural} {}", listed(&names))
 }
 
 /// `1 of 3 is left, 2 are needed`
-fn what_is_left(condition: &Condition<'_>, lost: &[Share<'_>]) -> String {
+fn survivors_text(condition: &Condition<'_>, lost: &[DomainMembers<'_>]) -> String {
     let are = |number: usize| if number < 2 { "is" } else { "are" };
     let members = condition.members.len();
-    let left = left(condition, lost);
+    let left = survivors(condition, lost);
     let some = match left {
         0 => "none".to_owned(),
         some => some.to_string(),
     };
-    let at_least = condition.at_least;
+    let at_least = condition.minimum;
     format!(
         "{some} of {members} {} left, {at_least} {} needed",
         are(left),
@@ -468,11 +480,19 @@ fn what_is_left(condition: &Condition<'_>, lost: &[Share<'_>]) -> String {
 
 /// `a`, `a and b`, `a, b and c`, `a, b, c, d, e, f and 12 more`
 fn listed(names: &[impl Display]) -> String {
-    if names.len() <= SHOWN + 1 {
+    if names.len() <= MAX_LISTED + 1 {
         return joined(names, "and");
     }
-    let shown: Vec<String> = names.iter().take(SHOWN).map(ToString::to_string).collect();
-    format!("{} and {} more", shown.join(", "), names.len() - SHOWN)
+    let visible: Vec<String> = names
+        .iter()
+        .take(MAX_LISTED)
+        .map(ToString::to_string)
+        .collect();
+    format!(
+        "{} and {} more",
+        visible.join(", "),
+        names.len() - MAX_LISTED
+    )
 }
 
 fn joined(names: &[impl Display], word: &str) -> String {

@@ -36,8 +36,8 @@ fn in_time(view: &View<'_>, report: &mut Report) {
         let Some(pause) = pause_of(*component, &view.site) else {
             continue;
         };
-        let own = || component.meta().hosts().iter().copied().collect();
-        let hosts = pause.after_losing.clone().unwrap_or_else(own);
+        let declaration = || component.meta().hosts().iter().copied().collect();
+        let hosts = pause.after_losing.clone().unwrap_or_else(declaration);
         let claims = timed_claims(&view.site, &view.by_component, &name, &hosts);
         let Some(TimedClaim {
             time: claim,
@@ -58,7 +58,11 @@ fn in_time(view: &View<'_>, report: &mut Report) {
             }
             let shortest = total.as_millis().div_ceil(1000);
             let mut help = format!("claim `\"{shortest}s\"`, the shortest time that it can keep");
-            help.extend(pause.remedy.map(|remedy| format!("; for less, {remedy}")));
+            help.extend(
+                pause
+                    .fix_advice
+                    .map(|remedy| format!("; for less, {remedy}")),
+            );
             if !waiting.is_empty() {
                 let note = format!(
                     "the claim leaves `{name}` out, but not {}",
@@ -119,10 +123,10 @@ pub fn explain_failover(cluster: &Cluster) -> String {
         for driver in pause.drivers {
             text += &format!("    {driver}\n");
         }
-        for what in pause.leaves_out {
+        for what in pause.exclusions {
             text += &format!("  not counted: {what}\n");
         }
-        for what in pause.price {
+        for what in pause.tradeoffs {
             text += &format!("  price: {what}\n");
         }
     }

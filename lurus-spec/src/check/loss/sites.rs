@@ -163,7 +163,7 @@ fn failures<'a>(topology: &Topology<'a>, claim: &Loss) -> Vec<Failure<'a>> {
         let breaks = |condition: &Condition<'a>| {
             let members = condition.members.iter();
             let left = members.filter(|member| !lost.contains(&topology.domain_of(member, kind)));
-            left.count() < condition.at_least
+            left.count() < condition.minimum
         };
         let broken = conditions.iter().filter(|(_, one)| breaks(one));
         let stopped = BTreeSet::from_iter(broken.map(|(name, _)| *name));

@@ -1,6 +1,6 @@
 //! The table of the failures that each component survives, independent of the cluster's claims.
 
-use super::left;
+use super::survivors;
 use super::topology::{Condition, Domain, Topology};
 use crate::component::Checked;
 use crate::literal::Name;
@@ -15,7 +15,7 @@ pub fn survival_table(checked: &Checked<'_>) -> Vec<SurvivalRow> {
     let row = |component| {
         let (hosts, stopped_by) = tolerated(&topology, component, FailureDomain::Host);
         let conditions = topology.conditions(component).iter();
-        let without = topology.goes_on_without(component).into_iter();
+        let without = topology.optional_dependencies(component).into_iter();
         let needed_by = topology.dependents(component).into_iter();
         SurvivalRow {
             component: component.clone(),
@@ -24,7 +24,7 @@ pub fn survival_table(checked: &Checked<'_>) -> Vec<SurvivalRow> {
             zones: has_zones.then(|| tolerated(&topology, component, FailureDomain::Zone).0),
             stopped_by,
             needs: topology.needs(component).cloned().collect(),
-            goes_on_without: without.cloned().collect(),
+            optional_dependencies: without.cloned().collect(),
             needed_by: needed_by.cloned().collect(),
         }
     };
@@ -37,7 +37,7 @@ pub struct SurvivalRow {
     /// The component.
     pub component: Name,
     /// The conditions on its own members that must hold for it to serve.
-    pub conditions: Vec<ServesWith>,
+    pub conditions: Vec<ServingCondition>,
     /// The number of hosts that may be lost at once, whichever they are. This includes the components that it needs.
     pub hosts: usize,
     /// The number of zones that may be lost at once; `None` if the inventory has no zones.
@@ -47,18 +47,18 @@ pub struct SurvivalRow {
     /// Components that it needs directly, with the balancers in front of them, by name.
     pub needs: Vec<Name>,
     /// Components that it uses but can work without, by name.
-    pub goes_on_without: Vec<Name>,
+    pub optional_dependencies: Vec<Name>,
     /// Every component that stops with it, by name.
     pub needed_by: Vec<Name>,
 }
 
 /// A condition under which a component serves: a majority of servers, 2 of 3.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ServesWith {
+pub struct ServingCondition {
     /// The members that are counted, in words.
-    pub what: Words,
+    pub description: Words,
     /// How many of them must be alive.
-    pub at_least: usize,
+    pub minimum: usize,
     /// The total number of them.
     pub of: usize,
 }
@@ -71,9 +71,9 @@ pub struct StoppedBy {
     /// The component whose condition breaks, if it is not the component itself but one that it needs.
     pub cause: Option<Name>,
     /// The condition that breaks.
-    pub condition: ServesWith,
+    pub condition: ServingCondition,
     /// The number of counted members that are left.
-    pub left: usize,
+    pub survivors: usize,
 }
 
 /// The number of domains that may be lost, whichever they are, and the condition that the next loss breaks.
@@ -96,16 +96,16 @@ fn tolerated<'a>(
     let stopped_by = StoppedBy {
         hosts: lost.iter().map(|share| share.domain.to_string()).collect(),
         cause: (cause != component).then(|| cause.clone()),
-        left: left(condition, &lost),
+        survivors: survivors(condition, &lost),
         condition: serves_with(condition),
     };
     (lost.len().saturating_sub(1), Some(stopped_by))
 }
 
-fn serves_with(condition: &Condition<'_>) -> ServesWith {
-    ServesWith {
-        what: condition.what.as_ref().clone(),
-        at_least: condition.at_least,
+fn serves_with(condition: &Condition<'_>) -> ServingCondition {
+    ServingCondition {
+        description: condition.description.as_ref().clone(),
+        minimum: condition.minimum,
         of: condition.members.len(),
     }
 }

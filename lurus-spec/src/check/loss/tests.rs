@@ -333,7 +333,7 @@ fn a_condition_that_never_holds() {
     nats.declaration.survival.push(Survival {
         what: "four servers".into(),
         of: nats.members(),
-        at_least: 4,
+        minimum: 4,
     });
     insta::assert_snapshot!(findings("abc", &[Loss::of(1).hosts()], &[nats]), @r"
     L0204 `nats` is unavailable even without a failure
@@ -360,19 +360,20 @@ fn the_table_follows_needs() {
 }
 
 fn line(row: &SurvivalRow) -> String {
-    let counted =
-        |condition: &ServesWith, left: usize| format!("{} {left}/{}", condition.what, condition.of);
+    let counted = |condition: &ServingCondition, left: usize| {
+        format!("{} {left}/{}", condition.description, condition.of)
+    };
     let conditions: Vec<String> = row
         .conditions
         .iter()
-        .map(|condition| counted(condition, condition.at_least))
+        .map(|condition| counted(condition, condition.minimum))
         .collect();
     let stopped_by = row.stopped_by.as_ref().map_or_default(|stop| {
         let cause = stop
             .cause
             .as_ref()
             .map_or_default(|cause| format!(", {cause}"));
-        let broken = counted(&stop.condition, stop.left);
+        let broken = counted(&stop.condition, stop.survivors);
         format!("{}{cause} ({broken})", stop.hosts.join(" "))
     });
     let names = |names: &[Name]| {
@@ -413,7 +414,7 @@ fn clusters() -> impl Strategy<Value = (String, Vec<Fixed>)> {
                     fixed.declaration.survival.push(Survival {
                         what: "some".into(),
                         of: members.by_ref().take(hosts.len()).collect(),
-                        at_least: *at_least,
+                        minimum: *at_least,
                     });
                 }
                 needs
@@ -446,7 +447,7 @@ fn stopped_by(
             let alive = members
                 .iter()
                 .filter(|member| survival.of.contains(&member.name) && !dead(member));
-            alive.count() < survival.at_least
+            alive.count() < survival.minimum
         })
     };
     let mut stopped: BTreeSet<Name> = components

@@ -26,7 +26,7 @@ pub(crate) fn timed_claims<'a>(
     for claim in &site.described.survives {
         let loss = &claim.value;
         let time = loss.within.as_ref();
-        let Some(time) = time.filter(|_| loss.most_lost(hosts, site.inventory) > 0) else {
+        let Some(time) = time.filter(|_| loss.max_lost(hosts, site.inventory) > 0) else {
             continue;
         };
         let is_left_out = loss.except.contains(component);
@@ -54,7 +54,7 @@ fn waits_for(declarations: &Declarations, client: &Name, server: &Name) -> bool 
         let needs = declarations
             .get(component)
             .into_iter()
-            .flat_map(|own| own.vital());
+            .flat_map(|declaration| declaration.required_needs());
         Vec::from_iter(needs.map(|need| &need.endpoint))
     };
     let (mut due, mut seen): (Vec<&EndpointRef>, _) = (needs(client), BTreeSet::new());
@@ -64,7 +64,8 @@ fn waits_for(declarations: &Declarations, client: &Name, server: &Name) -> bool 
         }
         if seen.insert(wanted) {
             let provider = declarations.get(&wanted.component);
-            let behind = provider.and_then(|own| own.endpoint(&wanted.endpoint)?.behind.as_ref());
+            let behind = provider
+                .and_then(|declaration| declaration.endpoint(&wanted.endpoint)?.behind.as_ref());
             due.extend(behind.map_or_else(|| needs(&wanted.component), |behind| vec![behind]));
         }
     }

@@ -17,8 +17,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use crate::component::{
-    Declaration, Declarations, EndpointRef, GroupMember, Need, Promotion, Reach, Site, Way,
-    entrances, name_of,
+    Declaration, Declarations, EndpointRef, GroupMember, Need, Promotion, ProxyChoice, Reach, Site,
+    entry_points, name_of,
 };
 use crate::literal::Name;
 use crate::localization::Words;
@@ -30,13 +30,13 @@ use crate::product::rules::failover::promotions_of;
 #[derive(Debug)]
 pub(crate) struct Topology<'a> {
     inventory: &'a Inventory,
-    parts: BTreeMap<&'a Name, Part<'a>>,
+    parts: BTreeMap<&'a Name, Dependencies<'a>>,
     needed_by: BTreeMap<&'a Name, Vec<&'a Name>>,
 }
 
 /// The conditions and needs that decide whether a component serves.
 #[derive(Debug, Default)]
-struct Part<'a> {
+struct Dependencies<'a> {
     conditions: Vec<Condition<'a>>,
     /// Components that it needs, without itself.
     needs: BTreeSet<&'a Name>,
@@ -48,18 +48,18 @@ struct Part<'a> {
 #[derive(Debug)]
 pub(crate) struct Condition<'a> {
     /// The counted members in words: `a majority of servers`.
-    pub(crate) what: Cow<'a, Words>,
+    pub(crate) description: Cow<'a, Words>,
     /// The members that count, as the component names them.
     pub(crate) members: Vec<&'a GroupMember>,
     /// The number of them that must be alive.
-    pub(crate) at_least: usize,
+    pub(crate) minimum: usize,
     /// How that number changes with the number of members.
-    pub(crate) growth: Growth,
+    pub(crate) growth: MinimumRule,
 }
 
 /// How the minimum of a condition follows the number of its members.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Growth {
+pub(crate) enum MinimumRule {
     Fixed,
     /// It is always more than half of them.
     Majority,
@@ -69,11 +69,11 @@ pub(crate) enum Growth {
 
 impl Condition<'_> {
     /// The minimum if it had so many members.
-    pub(crate) fn at_least_of(&self, members: usize) -> usize {
+    pub(crate) fn minimum_for(&self, members: usize) -> usize {
         match self.growth {
-            Growth::Fixed => self.at_least,
-            Growth::Majority => members / 2 + 1,
-            Growth::AllBut(spare) => members - spare(members),
+            MinimumRule::Fixed => self.minimum,
+            MinimumRule::Majority => members / 2 + 1,
+            MinimumRule::AllBut(spare) => members - spare(members),
         }
     }
 }
@@ -97,7 +97,7 @@ impl fmt::Display for Domain<'_> {
 
 /// A domain with the members that a condition counts in it.
 #[derive(Clone, Debug)]
-pub(crate) struct Share<'a> {
+pub(crate) struct DomainMembers<'a> {
     pub(crate) domain: Domain<'a>,
     pub(crate) members: Vec<&'a GroupMember>,
 }
@@ -119,18 +119,23 @@ impl<'a> Topology<'a> {
     /// With the declared conditions only.
     pub(super) fn new(inventory: &'a Inventory, declarations: &'a Declarations) -> Self {
         let members: LazyCell<BTreeMap<&Name, &GroupMember>, _> = LazyCell::new(|| {
-            let groups = declarations.values().flat_map(|own| &own.groups);
+            let groups = declarations.values().flat_map(|declared| &declared.groups);
             let members = groups.flat_map(|group| &group.members);
             members.map(|member| (&member.name, member)).collect()
         });
-        let parts: BTreeMap<&Name, Part<'a>> = declarations
+        let parts: BTreeMap<&Name, Dependencies<'a>> = declarations
             .iter()
             .map(|(component, declaration)| {
                 let mut conditions = conditions(declaration, |name| members.get(name).copied());
-                conditions.extend(led(declaration, declarations));
-                let part = Part {
+                conditions.extend(routing_conditions(declaration, declarations));
+                let part = Dependencies {
                     conditions,
-                    needs: needs(component, declaration.vital(), declarations, can_fail_alone),
+                    needs: needs(
+                        component,
+                        declaration.required_needs(),
+                        declarations,
+                        can_fail_alone,
+                    ),
                     optional: needs(
                         component,
                         declaration.needs.iter(),
@@ -173,7 +178,7 @@ impl<'a> Topology<'a> {
     }
 
     /// The components that a component uses but can work without, by name.
-    pub(crate) fn goes_on_without(&self, component: &'a Name) -> Vec<&'a Name> {
+    pub(crate) fn optional_dependencies(&self, component: &'a Name) -> Vec<&'a Name> {
         let needed: BTreeSet<&Name> = self.relies_on(component).into_iter().collect();
         let part = self.parts.get(component).into_iter();
         part.flat_map(|part| part.optional.iter().copied())
@@ -183,12 +188,12 @@ impl<'a> Topology<'a> {
 
     /// The component and everything that it needs, directly or indirectly, nearest first.
     pub(crate) fn relies_on(&self, component: &'a Name) -> Vec<&'a Name> {
-        reach(component, |name| self.needs(name))
+        transitive_closure(component, |name| self.needs(name))
     }
 
     /// Every component that needs this one, directly or indirectly, by name.
     pub(crate) fn dependents(&self, component: &'a Name) -> BTreeSet<&'a Name> {
-        reach(component, |name| {
+        transitive_closure(component, |name| {
             self.needed_by.get(name).into_iter().flatten().copied()
         })
         .into_iter()
@@ -197,7 +202,11 @@ impl<'a> Topology<'a> {
     }
 
     /// The domains that carry members of a condition: those with the most members first, equal ones by name.
-    pub(crate) fn shares(&self, condition: &Condition<'a>, kind: FailureDomain) -> Vec<Share<'a>> {
+    pub(crate) fn shares(
+        &self,
+        condition: &Condition<'a>,
+        kind: FailureDomain,
+    ) -> Vec<DomainMembers<'a>> {
         let mut shares: BTreeMap<Domain<'a>, Vec<&'a GroupMember>> = BTreeMap::new();
         for member in &condition.members {
             shares
@@ -205,9 +214,9 @@ impl<'a> Topology<'a> {
                 .or_default()
                 .push(member);
         }
-        let mut shares: Vec<Share<'a>> = shares
+        let mut shares: Vec<DomainMembers<'a>> = shares
             .into_iter()
-            .map(|(domain, members)| Share { domain, members })
+            .map(|(domain, members)| DomainMembers { domain, members })
             .collect();
         shares.sort_by_key(|share| Reverse(share.members.len()));
         shares
@@ -219,17 +228,17 @@ impl<'a> Topology<'a> {
         &self,
         condition: &Condition<'a>,
         kind: FailureDomain,
-    ) -> Option<Vec<Share<'a>>> {
+    ) -> Option<Vec<DomainMembers<'a>>> {
         let mut alive = condition.members.len();
         let mut lost = Vec::new();
         for share in self.shares(condition, kind) {
-            if alive < condition.at_least {
+            if alive < condition.minimum {
                 return Some(lost);
             }
             alive -= share.members.len();
             lost.push(share);
         }
-        (alive < condition.at_least).then_some(lost)
+        (alive < condition.minimum).then_some(lost)
     }
 
     /// Whether the loss of this domain alone breaks a condition: like [`Topology::smallest_break`].
@@ -238,8 +247,8 @@ impl<'a> Topology<'a> {
         condition: &Condition<'a>,
         kind: FailureDomain,
         named: &str,
-    ) -> Option<Vec<Share<'a>>> {
-        let spare = condition.members.len().checked_sub(condition.at_least);
+    ) -> Option<Vec<DomainMembers<'a>>> {
+        let spare = condition.members.len().checked_sub(condition.minimum);
         let Some(spare) = spare else {
             return Some(Vec::new());
         };
@@ -283,22 +292,25 @@ fn conditions<'a>(
 ) -> Vec<Condition<'a>> {
     // Most conditions list members in their declared order, and need no lookup.
     let mut rest = declaration.groups.iter().flat_map(|group| &group.members);
-    let mut member = |name: &Name| rest.find(|own| own.name == *name).or_else(|| look_up(name));
+    let mut member = |name: &Name| {
+        rest.find(|hosts| hosts.name == *name)
+            .or_else(|| look_up(name))
+    };
     let votes = |name: &Name| {
         declaration.groups.iter().any(|group| {
             group.quorum.is_some() && group.members.iter().any(|member| &member.name == name)
         })
     };
     let declared = declaration.survival.iter().map(|survival| Condition {
-        what: Cow::Borrowed(&survival.what),
+        description: Cow::Borrowed(&survival.what),
         members: survival.of.iter().filter_map(&mut member).collect(),
-        at_least: survival.at_least,
+        minimum: survival.minimum,
         // One of one is both a majority and any single member. The group's quorum decides which of the two is meant.
-        growth: match survival.at_least == survival.of.len() / 2 + 1
+        growth: match survival.minimum == survival.of.len() / 2 + 1
             && (survival.of.len() > 1 || survival.of.iter().any(votes))
         {
-            true => Growth::Majority,
-            false => Growth::Fixed,
+            true => MinimumRule::Majority,
+            false => MinimumRule::Fixed,
         },
     });
     let implied = declaration
@@ -306,13 +318,13 @@ fn conditions<'a>(
         .iter()
         .filter(|group| declaration.survival.is_empty() && !group.task)
         .map(|group| Condition {
-            what: Cow::Owned(Words::new(
+            description: Cow::Owned(Words::new(
                 format!("one member of {}", group.name),
                 format!("{} 的任意一个成员", group.name),
             )),
             members: group.members.iter().collect(),
-            at_least: 1,
-            growth: Growth::Fixed,
+            minimum: 1,
+            growth: MinimumRule::Fixed,
         });
     declared
         .chain(implied)
@@ -328,20 +340,23 @@ fn tighten(conditions: &mut [Condition<'_>], promotion: &Promotion) {
         members.map(|member| &member.name).eq(&promotion.of)
     });
     for condition in same {
-        condition.growth = Growth::AllBut(promotion.spare);
-        let at_least = condition.at_least_of(condition.members.len());
-        if at_least >= condition.at_least.max(2) {
-            condition.at_least = at_least;
-            condition.what = Cow::Owned(promotion.what.clone());
+        condition.growth = MinimumRule::AllBut(promotion.tolerated_losses);
+        let at_least = condition.minimum_for(condition.members.len());
+        if at_least >= condition.minimum.max(2) {
+            condition.minimum = at_least;
+            condition.description = Cow::Owned(promotion.description.clone());
         }
     }
 }
 
 /// The members that must be alive so that a platform can lead clients to the roles that a component needs. Only roles
 /// without a balancer in front of them count.
-fn led<'a>(declaration: &'a Declaration, declarations: &'a Declarations) -> Vec<Condition<'a>> {
+fn routing_conditions<'a>(
+    declaration: &'a Declaration,
+    declarations: &'a Declarations,
+) -> Vec<Condition<'a>> {
     let mut roles: BTreeMap<&EndpointRef, Condition<'a>> = BTreeMap::new();
-    for Need { endpoint, .. } in declaration.vital() {
+    for Need { endpoint, .. } in declaration.required_needs() {
         let provider = declarations.get(&endpoint.component);
         let role = provider.and_then(|provider| provider.endpoint(&endpoint.endpoint));
         let (Some(provider), Some(role)) = (provider, role) else {
@@ -349,21 +364,21 @@ fn led<'a>(declaration: &'a Declaration, declarations: &'a Declarations) -> Vec<
         };
         let group = role.group().and_then(|(group, _)| provider.group(group));
         let (Reach::Role, Some(RoleHolder::Following(_)), Some(group)) =
-            (role.reach, &role.held, group)
+            (role.reach, &role.role_holder, group)
         else {
             continue;
         };
-        if !entrances(declarations, endpoint).is_empty() {
+        if !entry_points(declarations, endpoint).is_empty() {
             continue;
         }
         let condition = Condition {
-            what: Cow::Owned(Words::new(
+            description: Cow::Owned(Words::new(
                 format!("a replica in {}", group.name),
                 format!("{} 中至少一个副本", group.name),
             )),
             members: group.members.iter().collect(),
-            at_least: 2,
-            growth: Growth::Fixed,
+            minimum: 2,
+            growth: MinimumRule::Fixed,
         };
         roles.insert(endpoint, condition);
     }
@@ -376,15 +391,15 @@ pub(crate) fn all_needs(declarations: &Declarations) -> BTreeMap<&Name, BTreeSet
     all.map(|(component, own)| {
         (
             component,
-            needs(component, own.vital(), declarations, |_| true),
+            needs(component, own.required_needs(), declarations, |_| true),
         )
     })
     .collect()
 }
 
 /// Where the hosts of a client have different proxies, one of those is lost only together with the clients that use it.
-fn can_fail_alone(way: &Way<'_>) -> bool {
-    way.entrances().len() == 1
+fn can_fail_alone(connection_path: &ProxyChoice<'_>) -> bool {
+    connection_path.entry_points().len() == 1
 }
 
 /// The components behind the given needs of a component, and the proxies on those ways to them that count.
@@ -392,22 +407,27 @@ fn needs<'a>(
     component: &'a Name,
     of: impl Iterator<Item = &'a Need>,
     declarations: &'a Declarations,
-    counts: fn(&Way<'_>) -> bool,
+    counts: fn(&ProxyChoice<'_>) -> bool,
 ) -> BTreeSet<&'a Name> {
     let mut needs = BTreeSet::new();
     for need in of {
         let provider = declarations.get_key_value(&need.endpoint.component);
         needs.extend(provider.map(|(name, _)| name));
         let client = declarations[component].group(&need.group);
-        let way = Way::of(declarations, client, &need.endpoint).filter(counts);
-        needs.extend(way.iter().flat_map(Way::entrances).map(|it| it.component));
+        let connection_path = ProxyChoice::of(declarations, client, &need.endpoint).filter(counts);
+        needs.extend(
+            connection_path
+                .iter()
+                .flat_map(ProxyChoice::entry_points)
+                .map(|it| it.component),
+        );
     }
     needs.remove(component);
     needs
 }
 
 /// Everything that can be reached from a start by repeated steps, with the start first.
-fn reach<'a, Next: Iterator<Item = &'a Name>>(
+fn transitive_closure<'a, Next: Iterator<Item = &'a Name>>(
     start: &'a Name,
     step: impl Fn(&'a Name) -> Next,
 ) -> Vec<&'a Name> {

@@ -3,10 +3,10 @@
 use crate::component::{Check, Rule};
 use crate::literal::{HostName, Name};
 use crate::localization::listed;
-use crate::plan::{Declared, Plan, Workload};
+use crate::plan::{DeclaredGroup, Plan, Workload};
 use crate::report::{Diagnostic, Report};
 
-pub(super) const KEPT: Rule = Rule {
+pub(super) const MATCHES_DECLARATION: Rule = Rule {
     code: "L1006",
     ensures: "Ensure a component runs the groups that it declared, with the declared members and memory limits.",
     explain: r"Quorums, fault tolerance and memory are checked on the component's declaration, but the lowered workloads
@@ -16,10 +16,10 @@ that is lowered with other members, on other hosts or with more memory was never
 This is a mistake in the code of a component. `Lowering::workload` takes members from the declaration; pass the group's
 memory to `Resources::memory`.",
     source: "the meaning of a plan: `lurus-spec/src/plan/mod.rs`",
-    check: Check::Planned(kept),
+    check: Check::Planned(check_declarations),
 };
 
-fn kept(plan: &Plan, report: &mut Report) {
+fn check_declarations(plan: &Plan, report: &mut Report) {
     for (name, declared) in &plan.declared {
         match plan.workload(name) {
             Some(workload) => compare(workload, declared, report),
@@ -30,14 +30,15 @@ fn kept(plan: &Plan, report: &mut Report) {
     }
     for workload in &plan.workloads {
         if !plan.declared.contains_key(&workload.name) {
-            let finding = KEPT.error(format!("`{}` runs but is not declared", workload.name));
+            let finding =
+                MATCHES_DECLARATION.error(format!("`{}` runs but is not declared", workload.name));
             let by = format!("`{}` lowers it", workload.component);
             report.push(finding.primary(workload.resources.origin.clone(), by));
         }
     }
 }
 
-fn compare(workload: &Workload, declared: &Declared, report: &mut Report) {
+fn compare(workload: &Workload, declared: &DeclaredGroup, report: &mut Report) {
     let name = &workload.name;
     let mut lowered: Vec<&HostName> = workload.members.iter().map(|member| &member.host).collect();
     lowered.sort();
@@ -62,8 +63,9 @@ fn compare(workload: &Workload, declared: &Declared, report: &mut Report) {
     }
 }
 
-fn finding(group: &Name, declared: &Declared, what: &str) -> Diagnostic {
+fn finding(group: &Name, declared: &DeclaredGroup, what: &str) -> Diagnostic {
     let of = format!("a group of `{}`", declared.component);
-    KEPT.error(format!("`{group}` {what}"))
+    MATCHES_DECLARATION
+        .error(format!("`{group}` {what}"))
         .primary(declared.origin.clone(), of)
 }

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use crate::check::{SHOWN, smaller, sum};
+use crate::check::{MAX_LISTED, smaller, sum};
 use crate::component::{Check, Rule, at_each};
 use crate::literal::{HostName, Size};
 use crate::model::Host;
@@ -30,10 +30,10 @@ large (retention, memory of a store, size of streams), or move a component to an
 const USABLE: u64 = 85;
 
 /// The number of a host's members, and the volumes that they may fill.
-type Kept<'a> = (u32, Vec<(&'a Member, &'a Volume)>);
+type DiskUsage<'a> = (u32, Vec<(&'a Member, &'a Volume)>);
 
 pub(crate) fn disk(plan: &Plan, report: &mut Report) {
-    let mut hosts: BTreeMap<&HostName, Kept<'_>> = BTreeMap::new();
+    let mut hosts: BTreeMap<&HostName, DiskUsage<'_>> = BTreeMap::new();
     for workload in &plan.workloads {
         for member in &workload.members {
             let (members, volumes) = hosts.entry(&member.host).or_default();
@@ -53,7 +53,7 @@ pub(crate) fn disk(plan: &Plan, report: &mut Report) {
     }
 }
 
-fn overfull(plan: &Plan, host: &Host, (members, mut volumes): Kept<'_>) -> Option<Diagnostic> {
+fn overfull(plan: &Plan, host: &Host, (members, mut volumes): DiskUsage<'_>) -> Option<Diagnostic> {
     let stored = sum(volumes.iter().map(|(_, volume)| volume.size));
     let logs = LOG_FILE.saturating_mul(u64::from(LOG_FILES) * u64::from(members));
     // On a platform, containers keep their log files.
@@ -66,9 +66,9 @@ fn overfull(plan: &Plan, host: &Host, (members, mut volumes): Kept<'_>) -> Optio
     let Host { name, disk, .. } = host;
     let wanted = enough(plan, host, needed);
     // A part of what is added stays free too.
-    let lacking = wanted.saturating_sub(*disk).rounded();
+    let missing = wanted.saturating_sub(*disk).rounded();
     let finding = DISK
-        .error(format!("{name} needs {lacking} more disk space"))
+        .error(format!("{name} needs {missing} more disk space"))
         .primary(
             host.disk_origin.clone(),
             format!("{} of {disk} may be used", usable.rounded()),
@@ -76,10 +76,13 @@ fn overfull(plan: &Plan, host: &Host, (members, mut volumes): Kept<'_>) -> Optio
     // The order of names decides between equal volumes.
     volumes.sort_by_key(|(member, volume)| (Reverse(volume.size), &member.name, volume.name));
     let rest = smaller(volumes.len(), "volume");
-    let largest = volumes.into_iter().take(SHOWN).map(|(member, volume)| {
-        let (name, size) = (Workload::volume(member, volume), volume.size.rounded());
-        (&member.origin, format!("{name} may hold {size}"))
-    });
+    let largest = volumes
+        .into_iter()
+        .take(MAX_LISTED)
+        .map(|(member, volume)| {
+            let (name, size) = (Workload::volume(member, volume), volume.size.rounded());
+            (&member.origin, format!("{name} may hold {size}"))
+        });
     Some(
         at_each(finding, largest)
             .note(format!(
@@ -156,8 +159,8 @@ mod tests {
         for disk in [Size::gib(1), Size::mib(2500), Size::gib(12)] {
             let first = report(disk).into_iter().next().unwrap();
             // `node-1 needs 12GiB more disk space`
-            let lacking = first.title.split(' ').nth(2).unwrap();
-            let larger = disk.saturating_add(lacking.parse().unwrap());
+            let missing = first.title.split(' ').nth(2).unwrap();
+            let larger = disk.saturating_add(missing.parse().unwrap());
             assert!(found(larger).is_empty(), "{disk}: {}", first.title);
         }
     }

@@ -10,7 +10,7 @@ use crate::localization::listed;
 use crate::plan::{Flow, Member, Plan, Workload};
 use crate::report::{Diagnostic, Report};
 
-pub(super) const PLACES: Rule = Rule {
+pub(super) const MEMBERS: Rule = Rule {
     code: "L1001",
     ensures: "Ensure names in a plan are unique, members have their host's address, and each port of an address has one listener.",
     explain: r"The description is checked for this as well (L0101, L0106, L0301). The plan is checked again, because the files are
@@ -20,7 +20,7 @@ start.
 
 This is a mistake in the code that lowers a component. It has to take its members from `Lowering::members`, unchanged.",
     source: "the meaning of a plan: `lurus-spec/src/plan/mod.rs`",
-    check: Check::Planned(places),
+    check: Check::Planned(check_members),
 };
 
 pub(super) const FLOWS: Rule = Rule {
@@ -37,10 +37,10 @@ a source or destination is a mistake in a component's code: its declaration and 
     check: Check::Planned(flows),
 };
 
-fn places(plan: &Plan, report: &mut Report) {
+fn check_members(plan: &Plan, report: &mut Report) {
     let workloads = plan.workloads.iter();
     for (name, all) in shared(workloads.map(|workload| (&workload.name, workload))) {
-        let mut finding = PLACES.error(format!("{} workloads have the name `{name}`", all.len()));
+        let mut finding = MEMBERS.error(format!("{} workloads have the name `{name}`", all.len()));
         for workload in all {
             finding = finding.primary(origin(workload), format!("one of `{}`", workload.component));
         }
@@ -51,7 +51,7 @@ fn places(plan: &Plan, report: &mut Report) {
     let members = plan.members();
     let members = members.map(|(workload, member)| (&member.name, (workload, member)));
     for (name, all) in shared(members) {
-        let finding = PLACES.error(format!("{} members have the name `{name}`", all.len()));
+        let finding = MEMBERS.error(format!("{} members have the name `{name}`", all.len()));
         let places = all.into_iter().map(|(workload, member)| {
             let text = format!("one of `{}`, on {}", workload.name, member.host);
             (&member.origin, text)
@@ -66,7 +66,7 @@ fn places(plan: &Plan, report: &mut Report) {
         ports.map(move |port| ((member.address, port.port), (member, port)))
     });
     for ((address, port), all) in shared(ports) {
-        let finding = PLACES.error(format!("{address}:{port} has {} listeners", all.len()));
+        let finding = MEMBERS.error(format!("{address}:{port} has {} listeners", all.len()));
         let places = all.into_iter().map(|(member, port)| {
             let text = format!("`{}` of `{}`", port.name, member.name);
             (&port.origin, text)
@@ -91,7 +91,7 @@ fn displaced(plan: &Plan, member: &Member) -> Option<Diagnostic> {
         },
     };
     let title = format!("`{}` cannot listen on {}", member.name, member.address);
-    Some(PLACES.error(title).primary(member.origin.clone(), why))
+    Some(MEMBERS.error(title).primary(member.origin.clone(), why))
 }
 
 fn flows(plan: &Plan, report: &mut Report) {
@@ -135,7 +135,7 @@ fn flow_between(plan: &Plan, flow: &Flow, from: &Workload, to: &Workload, report
         report.push(unreached(flow, "").primary(first.origin.clone(), text));
     }
     // Members on the same host connect without a network.
-    let networks: BTreeSet<&Name> = match flow.beside {
+    let networks: BTreeSet<&Name> = match flow.same_host_only {
         true => BTreeSet::new(),
         false => to.members.iter().map(|member| &member.network).collect(),
     };

@@ -2,7 +2,7 @@
 
 use crate::check::plan::origin;
 use crate::component::{Check, Rule};
-use crate::plan::{MOST_OPEN_FILES, Plan};
+use crate::plan::{MAX_OPEN_FILES, Plan};
 use crate::report::Report;
 
 pub(super) const FILES: Rule = Rule {
@@ -20,14 +20,14 @@ out of CPU and memory before it runs out of files.",
 };
 
 fn files(plan: &Plan, report: &mut Report) {
-    let most = format!("a kernel allows a program at most {MOST_OPEN_FILES}");
+    let max = format!("a kernel allows a program at most {MAX_OPEN_FILES}");
     for workload in &plan.workloads {
         let (name, wanted) = (&workload.name, workload.resources.open_files);
-        if wanted > MOST_OPEN_FILES {
+        if wanted > MAX_OPEN_FILES {
             report.push(
                 FILES
                     .error(format!("`{name}` needs too many open files ({wanted})"))
-                    .primary(origin(workload), most.clone())
+                    .primary(origin(workload), max.clone())
                     .help("let one member accept fewer connections, and place more members"),
             );
         }
@@ -90,7 +90,7 @@ mod tests {
     }
 
     /// Every number after a key in the files of a workload, added up.
-    fn said(plan: &Plan, workload: &str, key: &str) -> u32 {
+    fn sum_setting(plan: &Plan, workload: &str, key: &str) -> u32 {
         let workload = plan.workload(&checked::<Name>(workload)).expect(workload);
         let mut sum = 0;
         for file in workload.all_config().flat_map(|folder| &folder.files) {
@@ -113,7 +113,9 @@ mod tests {
         for connections in [100, 980, 100_000] {
             let plan = plan(&busy(connections), "hosts");
             let sum = |workload, keys: &[&str]| -> u32 {
-                keys.iter().map(|key| said(&plan, workload, key)).sum()
+                keys.iter()
+                    .map(|key| sum_setting(&plan, workload, key))
+                    .sum()
             };
             let needed = [
                 // redis.conf, maxclients: the server keeps 32 files for itself.
@@ -131,8 +133,8 @@ mod tests {
             ];
             for (name, needed) in needed {
                 let workload = plan.workload(&checked::<Name>(name)).unwrap();
-                let given = workload.resources.open_files;
-                assert!(given > needed, "{name}: {given} of {needed}");
+                let open_files = workload.resources.open_files;
+                assert!(open_files > needed, "{name}: {open_files} of {needed}");
             }
         }
     }

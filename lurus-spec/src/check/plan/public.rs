@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::check::shared;
 use crate::component::{Check, Rule, at_each};
 use crate::literal::HostName;
-use crate::plan::{Outside, Plan};
+use crate::plan::{ExternalClients, Plan};
 use crate::report::Report;
 
 pub(super) const SERVED: Rule = Rule {
@@ -37,7 +37,7 @@ fn served(plan: &Plan, report: &mut Report) {
         if plan
             .ingress
             .iter()
-            .any(|open| open.group == workload.name && open.from == Outside::Anyone)
+            .any(|open| open.group == workload.name && open.from == ExternalClients::Anyone)
         {
             open_to_anyone.extend(workload.members.iter().map(|member| &member.host));
         }

@@ -7,7 +7,9 @@ use crate::check::plan::{broken, by_name, origin};
 use crate::component::{Check, Part, Rule, did_you_mean, ticked};
 use crate::literal::{Name, SecretName};
 use crate::localization::listed;
-use crate::plan::{Kind, Member, Plan, Symbol, Text, Whose, Workload, holes_of_tree, missing};
+use crate::plan::{
+    Kind, Member, Plan, Symbol, SymbolSubject, Text, Workload, missing, tree_placeholders,
+};
 use crate::report::{Diagnostic, Report};
 
 pub(super) const SECRETS: Rule = Rule {
@@ -80,8 +82,8 @@ fn secrets(plan: &Plan, report: &mut Report) {
     }
     for contract in &plan.client_access {
         let component = &contract.component;
-        for symbol in holes_of_tree(&contract.entry) {
-            if let Whose::Secret(name, _) = symbol.whose() {
+        for symbol in tree_placeholders(&contract.entry) {
+            if let SymbolSubject::Secret(name, _) = symbol.subject() {
                 if !declared.contains(name) {
                     let title = format!(
                         "secret `{name}` is passed to clients of `{component}` but not declared"
@@ -92,12 +94,16 @@ fn secrets(plan: &Plan, report: &mut Report) {
             }
         }
     }
-    let logins = plan.workloads.iter().flat_map(|own| plan.logins_of(own));
+    let logins = plan.workloads.iter().flat_map(|item| plan.logins_of(item));
     used.extend(logins.map(|login| login.password.clone()));
-    for secret in plan.secrets.iter().filter(|own| !used.contains(&own.name)) {
+    for secret in plan
+        .secrets
+        .iter()
+        .filter(|item| !used.contains(&item.name))
+    {
         let mut logins = plan.logins.iter();
         if let Some(login) = logins.find(|login| login.password == secret.name) {
-            let images = plan.workloads.iter().map(|own| own.image.location().0);
+            let images = plan.workloads.iter().map(|item| item.image.location().0);
             let registries: BTreeSet<&str> = images.collect();
             let help = match registries.contains(login.registry.as_str()) {
                 true => String::from(
@@ -127,36 +133,40 @@ fn secrets(plan: &Plan, report: &mut Report) {
 }
 
 /// The workloads and members that can fill the placeholders of a plan.
-struct Known<'p> {
+struct KnownNames<'p> {
     plan: &'p Plan,
     workloads: BTreeMap<&'p Name, &'p Workload>,
     members: OnceCell<BTreeMap<&'p Name, (&'p Workload, &'p Member)>>,
 }
 
 fn symbols(plan: &Plan, report: &mut Report) {
-    let known = Known {
+    let known = KnownNames {
         plan,
         workloads: by_name(plan),
         members: OnceCell::new(),
     };
     for workload in &plan.workloads {
-        let words = workload.arguments();
-        let mut open: BTreeSet<Symbol> = words.flat_map(Text::holes).cloned().collect();
+        let args = workload.arguments();
+        let mut open: BTreeSet<Symbol> = args.flat_map(Text::placeholders).cloned().collect();
         for file in workload.all_config().flat_map(|dir| &dir.files) {
-            open.extend(file.body.holes());
+            open.extend(file.body.placeholders());
         }
         let with_secrets = workload.env.values().chain(workload.file_secrets.values());
         let mut why: BTreeSet<String> = open
             .iter()
-            .chain(BTreeSet::from_iter(with_secrets.flat_map(Text::holes)))
+            .chain(BTreeSet::from_iter(
+                with_secrets.flat_map(Text::placeholders),
+            ))
             .filter_map(|symbol| known.unfilled(workload, symbol))
             .collect();
-        why.extend(open.iter().filter_map(|symbol| match symbol.whose() {
-            Whose::Secret(name, _) => Some(format!("secret `{name}` is in a file or a command")),
-            Whose::Own | Whose::Named(..) => None,
+        why.extend(open.iter().filter_map(|symbol| match symbol.subject() {
+            SymbolSubject::Secret(name, _) => {
+                Some(format!("secret `{name}` is in a file or a command"))
+            }
+            SymbolSubject::Current | SymbolSubject::Named(..) => None,
         }));
         for port in &workload.published {
-            if lacks(workload, port) {
+            if lacks_port(workload, port) {
                 why.insert(format!("it has no port `{port}` to publish"));
             }
         }
@@ -167,11 +177,13 @@ fn symbols(plan: &Plan, report: &mut Report) {
     }
     for contract in &plan.client_access {
         let component = &contract.component;
-        for symbol in holes_of_tree(&contract.entry) {
-            let why = match symbol.whose() {
-                Whose::Secret(..) => None,
-                Whose::Named(member, port) => known.outside(member, port),
-                Whose::Own => Some("they have no name, address or port of their own".to_owned()),
+        for symbol in tree_placeholders(&contract.entry) {
+            let why = match symbol.subject() {
+                SymbolSubject::Secret(..) => None,
+                SymbolSubject::Named(member, port) => known.outside(member, port),
+                SymbolSubject::Current => {
+                    Some("they have no name, address or port of their own".to_owned())
+                }
             };
             if let Some(why) = why {
                 let title = format!("clients of `{component}` cannot get its address: {why}");
@@ -190,12 +202,12 @@ fn at_component(plan: &Plan, component: &Name, finding: Diagnostic) -> Diagnosti
 }
 
 /// Whether a member has no such port.
-fn lacks(workload: &Workload, port: &str) -> bool {
+fn lacks_port(workload: &Workload, port: &str) -> bool {
     let mut members = workload.members.iter();
     members.any(|member| member.port(port).is_none())
 }
 
-impl<'p> Known<'p> {
+impl<'p> KnownNames<'p> {
     fn member(&self, name: &Name) -> Option<(&'p Workload, &'p Member)> {
         let members = self.members.get_or_init(|| {
             let mut members = BTreeMap::new();
@@ -223,24 +235,24 @@ impl<'p> Known<'p> {
             Symbol::OwnIp => (!workload.stable_address)
                 .then(|| "it uses its own IP address but does not request a stable one".to_owned()),
             Symbol::OwnPort(port) => {
-                lacks(workload, port).then(|| format!("it has no port `{port}`"))
+                lacks_port(workload, port).then(|| format!("it has no port `{port}`"))
             }
             Symbol::Beside(other, port)
             | Symbol::BesideAddress(other, port)
             | Symbol::BesidePort(other, port)
-            | Symbol::EachBeside(other, port) => self.beside(workload, other, port),
-            Symbol::Lasting(member, port) => self.lasting(member, port),
+            | Symbol::EachBeside(other, port) => self.colocated_error(workload, other, port),
+            Symbol::Lasting(member, port) => self.stable_address_error(member, port),
             Symbol::Outside(member, port) | Symbol::Inside(member, port) => {
                 self.outside(member, port)
             }
         }
     }
 
-    fn beside(&self, workload: &Workload, other: &Name, port: &str) -> Option<String> {
+    fn colocated_error(&self, workload: &Workload, other: &Name, port: &str) -> Option<String> {
         let Some(other) = self.workloads.get(other) else {
             return Some(format!("workload `{other}` does not exist"));
         };
-        let groups = self.plan.stand_ins.with(&other.name, port);
+        let groups = self.plan.fallback_proxies.with(&other.name, port);
         let groups = groups.filter_map(|group| self.workloads.get(group));
         let serving = groups.flat_map(|group| &group.members);
         let serving = serving.filter(|member| member.port(port).is_some());
@@ -250,7 +262,7 @@ impl<'p> Known<'p> {
             .then(|| format!("port `{port}` of `{}` is missing on {alone}", other.name))
     }
 
-    fn lasting(&self, member: &Name, port: &str) -> Option<String> {
+    fn stable_address_error(&self, member: &Name, port: &str) -> Option<String> {
         self.outside(member, port).or_else(|| {
             let (owner, _) = self.member(member)?;
             (!owner.stable_address).then(|| {

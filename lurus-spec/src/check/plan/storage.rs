@@ -67,7 +67,7 @@ Give the second image its own name, or give the workload the same Dockerfile.",
 
 fn mounts(plan: &Plan, report: &mut Report) {
     for workload in &plan.workloads {
-        for why in hidden(workload) {
+        for why in shadowed_mounts(workload) {
             let title = format!("`{}` has conflicting mounts: {why}", workload.name);
             report.push(broken(&MOUNTS, workload, title));
         }
@@ -98,12 +98,14 @@ fn mounts(plan: &Plan, report: &mut Report) {
 }
 
 /// The reasons why some of a workload's mounts, folders and files would hide others.
-fn hidden(workload: &Workload) -> BTreeSet<String> {
+fn shadowed_mounts(workload: &Workload) -> BTreeSet<String> {
     let mut why = BTreeSet::new();
     let config = workload.all_config().map(|dir| &dir.mount);
     let volumes = workload.volumes.iter().map(|volume| &volume.mount);
     let shared = workload.shared_volumes.iter();
-    let shared = shared.filter_map(|own| (own.group != workload.name).then_some(&own.mount));
+    let shared = shared.filter_map(|declaration| {
+        (declaration.group != workload.name).then_some(&declaration.mount)
+    });
     let provided = workload.provided.iter().map(|provided| &provided.mount);
     // Nothing can or should be mounted inside these, but other mounts can be inside a directory in memory.
     let closed: Vec<&AbsPath> = config
@@ -183,7 +185,7 @@ fn builds(plan: &Plan, report: &mut Report) {
     for (image, workloads) in shared(workloads.map(|workload| (&workload.image, workload))) {
         let builds = workloads.iter().map(|workload| workload.build.as_ref());
         let recipes: BTreeSet<Option<&String>> = builds
-            .map(|build| build.map(|build| &build.recipe))
+            .map(|build| build.map(|build| &build.dockerfile))
             .collect();
         let sources = recipes.len();
         if sources < 2 {

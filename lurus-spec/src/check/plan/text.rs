@@ -44,6 +44,6 @@ fn control_character(text: &Text, allowed: &str) -> Option<char> {
         Piece::Literal(text) => text
             .chars()
             .find(|c| c.is_control() && !allowed.contains(*c)),
-        Piece::Hole(_) => None,
+        Piece::Placeholder(_) => None,
     })
 }

@@ -2,7 +2,7 @@
 
 use crate::component::{Check, Rule, at_each};
 use crate::localization::listed;
-use crate::model::{Omitted, lacking};
+use crate::model::{Omitted, missing_effect};
 use crate::plan::{Plan, Unsupported};
 use crate::report::Report;
 
@@ -45,35 +45,42 @@ Remove the line."#,
 
 fn unsupported(plan: &Plan, report: &mut Report) {
     for unmet in &plan.unsupported {
-        let Unsupported { on, what, said, .. } = unmet;
-        if unmet.accepted.is_some() || !unmet.asked {
+        let Unsupported {
+            on,
+            what,
+            said: unsupported_option,
+            ..
+        } = unmet;
+        if unmet.accepted.is_some() || !unmet.needs_acceptance {
             continue;
         }
-        let options = match said.as_slice() {
+        let options = match unsupported_option.as_slice() {
             [one] => one.to_string(),
             several => {
-                let options = several.iter().filter_map(|said| said.option);
+                let options = several
+                    .iter()
+                    .filter_map(|unsupported_option| unsupported_option.option);
                 listed(options.map(|option| format!("`{option}`")))
             }
         };
-        let places = said.iter().map(|said| {
-            let text = match said.option {
-                Some(_) => said.to_string(),
+        let places = unsupported_option.iter().map(|unsupported_option| {
+            let text = match unsupported_option.option {
+                Some(_) => unsupported_option.to_string(),
                 None => {
                     "a systemd service on the hosts, which this target does not set up".to_owned()
                 }
             };
-            (&said.origin, text)
+            (&unsupported_option.origin, text)
         });
         let finding = UNMET.error(format!("`{on}` does not support {options}"));
         let finding = at_each(finding, places);
         let without = format!("write `cluster.omit({what}, \"{on}\")` if `{on}` can do without it");
         report.push(match what {
             Omitted::TargetFeature(ability) => finding
-                .note(format!("on `{on}`, {}", lacking(*ability)))
+                .note(format!("on `{on}`, {}", missing_effect(*ability)))
                 .note("no other target of this cluster supports it either")
                 .help(format!("remove it, or {without}")),
-            Omitted::Component(name) => match plan.left_to_platform.get(name) {
+            Omitted::Component(name) => match plan.platform_provided.get(name) {
                 Some(duty) => finding
                     .note(format!("the platform {}, in its own way", duty.says()))
                     .help(format!(

@@ -29,8 +29,8 @@ const ONLY_ON_ALPINE: [&str; 5] = [
 ];
 
 fn runs<'t>(command: impl Iterator<Item = &'t Text>, program: &str) -> bool {
-    let mut words = command.map(Text::tokens);
-    words.any(|text| text.split_whitespace().any(|word| word == program))
+    let mut args = command.map(Text::tokens);
+    args.any(|text| text.split_whitespace().any(|word| word == program))
 }
 
 fn variant(plan: &Plan, report: &mut Report) {

@@ -49,7 +49,7 @@ restored two hours after somebody starts."#,
 
 fn covered(view: &View<'_>, report: &mut Report) {
     let (claims, backups) = (&view.cluster.recovers, backups_of(view));
-    let keepers = Vec::from_iter(backups.iter().map(|backup| name_of(backup.keeper)));
+    let keepers = Vec::from_iter(backups.iter().map(|backup| name_of(backup.repository)));
     // `L0214` reports a claim about other backups.
     let is_sound = claims.iter().all(|it| keepers.contains(&&it.value.backups));
     let Some(claim) = claims.first().filter(|_| is_sound) else {
@@ -57,14 +57,17 @@ fn covered(view: &View<'_>, report: &mut Report) {
     };
     for (component, _) in &view.declared {
         let (meta, store) = (component.meta(), name_of(*component));
-        let mut own = backups.iter().filter(|backup| backup.store == store);
-        let Some(backup) = own.clone().find(|backup| backup.promise.is_some()) else {
+        let mut store_backups = backups.iter().filter(|backup| backup.store == store);
+        let Some(backup) = store_backups
+            .clone()
+            .find(|backup| backup.promise.is_some())
+        else {
             continue;
         };
-        if own.any(|backup| backup.claim.is_some()) || view.cluster.may_lose(meta) {
+        if store_backups.any(|backup| backup.claim.is_some()) || view.cluster.may_lose(meta) {
             continue;
         }
-        let [keeper, named] = [name_of(backup.keeper), store].map(variable);
+        let [keeper, named] = [name_of(backup.repository), store].map(variable);
         report.push(
             COVERED
                 .error(format!("no recovery claim covers the data of `{store}`"))

@@ -11,7 +11,7 @@ use crate::model::{FailureDomain, HostRef};
 use crate::plan::Plan;
 use crate::report::Report;
 
-pub(super) const APART: Rule = Rule {
+pub(super) const ISOLATION: Rule = Rule {
     code: "L0218",
     ensures: "Ensure no host, and no zone if the cluster claims to survive zones, holds data with all its backups.",
     explain: r#"If one host holds a database and its only backups, a failed disk or a cancelled server takes both, and nothing is left to
@@ -23,33 +23,37 @@ members still have its newest state. The runbook says so.
 Place the backups on another host, or give them a copy in a bucket with `.offsite(…)`. If you can afford to lose the data with its host,
 write `.may_be_lost("why")` on its component. Its backups then still undo a bad migration or a deleted table."#,
     source: "the meaning of a backup: it has to outlive the data that it holds",
-    check: Check::Deployed(apart),
+    check: Check::Deployed(check_isolation),
 };
 
-fn apart(view: &View<'_>, _: &[&Plan], report: &mut Report) {
+fn check_isolation(view: &View<'_>, _: &[&Plan], report: &mut Report) {
     let backups = backups_of(view);
     for (component, declaration) in &view.declared {
         let store = name_of(*component);
         if view.cluster.may_lose(component.meta()) {
             continue;
         }
-        let mut own = Vec::from_iter(backups.iter().filter(|backup| backup.store == store));
+        let mut store_backups =
+            Vec::from_iter(backups.iter().filter(|backup| backup.store == store));
         // A claim has to hold for the backups that it names, whatever others there are.
-        if own.iter().any(|backup| backup.claim.is_some()) {
-            own.retain(|backup| backup.claim.is_some());
+        if store_backups.iter().any(|backup| backup.claim.is_some()) {
+            store_backups.retain(|backup| backup.claim.is_some());
         }
-        let places = Vec::from_iter(own.iter().map(|backup| match &backup.promise {
+        let places = Vec::from_iter(store_backups.iter().map(|backup| match &backup.promise {
             Some(promise) => &promise.hosts[..],
-            None => backup.keeper.meta().hosts(),
+            None => backup.repository.meta().hosts(),
         }));
         // Backups outside of the cluster are on none of its hosts.
-        if own.is_empty() || places.iter().any(|hosts| hosts.is_empty()) {
+        if store_backups.is_empty() || places.iter().any(|hosts| hosts.is_empty()) {
             continue;
         }
-        let (meta, keeper) = (own[0].keeper.meta(), name_of(own[0].keeper));
+        let (meta, keeper) = (
+            store_backups[0].repository.meta(),
+            name_of(store_backups[0].repository),
+        );
         for (domain, lost, member) in lost_with(&view.site, store, declaration, &places.concat()) {
             report.push(
-                APART
+                ISOLATION
                     .error(format!(
                         "losing {domain} {lost} loses data of `{store}` with all its backups"
                     ))
@@ -80,7 +84,7 @@ pub(super) fn lost_with<'d>(
     let lost = parts.filter_map(|members| {
         let of_data = members.iter().map(|member| member.host);
         let all = hosts.iter().copied().chain(of_data).collect();
-        let (domain, lost) = together(site, &all, zones_count)?;
+        let (domain, lost) = shared_failure_domain(site, &all, zones_count)?;
         Some((domain, lost, *members.first()?))
     });
     lost.collect()
@@ -105,7 +109,8 @@ fn parts<'d>(declaration: &'d Declaration, data: Option<&Data>) -> Vec<Vec<&'d G
         | None => Vec::new(),
     };
     let metrics = declaration.metrics.iter();
-    let exporters = metrics.filter(|metrics| metrics.beside.is_some() || metrics.asks.is_some());
+    let exporters =
+        metrics.filter(|metrics| metrics.sidecar_of.is_some() || metrics.probe_target.is_some());
     let exporters: BTreeSet<&Name> = exporters.map(|metrics| &metrics.group).collect();
     let has_data = |group: &&Group| match archives.as_slice() {
         [] => !group.task && !group.on_host && !exporters.contains(&group.name),
@@ -118,7 +123,7 @@ fn parts<'d>(declaration: &'d Declaration, data: Option<&Data>) -> Vec<Vec<&'d G
             let members = group.members.iter();
             let members = members.filter(|member| condition.of.contains(&member.name));
             let members: Vec<&GroupMember> = members.collect();
-            (condition.at_least == 1 && !members.is_empty()).then_some(members)
+            (condition.minimum == 1 && !members.is_empty()).then_some(members)
         });
         let copies: Vec<Vec<&GroupMember>> = copies.collect();
         // Otherwise every member has all of the data.
@@ -131,7 +136,7 @@ fn parts<'d>(declaration: &'d Declaration, data: Option<&Data>) -> Vec<Vec<&'d G
 }
 
 /// The host that these are, or the zone that all of them are in if zones count.
-fn together(
+fn shared_failure_domain(
     site: &Site<'_>,
     hosts: &BTreeSet<HostRef>,
     zones_count: bool,

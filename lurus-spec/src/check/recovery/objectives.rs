@@ -56,7 +56,7 @@ fn losing(view: &View<'_>, report: &mut Report) {
     let mut gaps: BTreeMap<Gap<'_>, Vec<&Name>> = BTreeMap::new();
     for Backup {
         store,
-        keeper,
+        repository,
         promise,
         offsite_because,
         claim,
@@ -64,13 +64,13 @@ fn losing(view: &View<'_>, report: &mut Report) {
     {
         let Some(claim) = claim else { continue };
         let Some(promise) = promise else {
-            let name = name_of(*keeper);
+            let name = name_of(*repository);
             report.push(
                 LOSING
                     .error(format!(
                         "`{name}` does not say how old its backups of `{store}` can be"
                     ))
-                    .primary(keeper.meta().name.origin.clone(), format!("backs up `{store}`"))
+                    .primary(repository.meta().name.origin.clone(), format!("backs up `{store}`"))
                     .secondary(claim.origin.clone(), "this claim cannot be checked")
                     .help(format!(
                         "implement `Component::promises` of `{name}`, and `Component::data` of `{store}`"
@@ -88,7 +88,7 @@ fn losing(view: &View<'_>, report: &mut Report) {
                 promised_at: &promise.losing.origin,
                 promised: promise.losing.value,
                 option: promise.decided_by,
-                backups: name_of(*keeper),
+                backups: name_of(*repository),
                 is_general: claim.value.of.is_empty(),
                 offsite_because: *offsite_because,
             };
@@ -136,13 +136,13 @@ fn within(view: &View<'_>, report: &mut Report) {
         let (Some(claim), Some(promise)) = (backup.claim, &backup.promise) else {
             continue;
         };
-        let (promised, store) = (promise.back_within, backup.store);
+        let (promised, store) = (promise.rto, backup.store);
         let claimed = claim.value.within.as_ref();
         let Some(claimed) = claimed.filter(|claimed| promised > claimed.value) else {
             continue;
         };
-        let (longest, backups) = (claimed.value, name_of(backup.keeper));
-        let place = backup.keeper.meta().name.origin.clone();
+        let (longest, backups) = (claimed.value, name_of(backup.repository));
+        let place = backup.repository.meta().name.origin.clone();
         report.push(
             WITHIN
                 .error(format!(

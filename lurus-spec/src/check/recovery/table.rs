@@ -14,11 +14,11 @@ pub struct RecoveryTable {
     /// The data that can be restored, by component.
     pub rows: Vec<RecoveryRow>,
     /// The components that keep backups, by name.
-    pub keepers: Vec<Keeper>,
+    pub repositories: Vec<BackupRepository>,
     /// The components whose data may be lost, with the reason of each.
     pub may_be_lost: BTreeMap<Name, Words>,
     /// The components that are not backed up, without a reason. A component without data can be among them.
-    pub not_copied: BTreeSet<Name>,
+    pub not_backed_up: BTreeSet<Name>,
 }
 
 /// How the data of one component is restored. All computed figures follow from schedules and sizes.
@@ -40,13 +40,13 @@ pub struct RecoveryRow {
 
 /// A component that keeps backups.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Keeper {
+pub struct BackupRepository {
     /// The component.
     pub name: Name,
     /// The hosts that have the backups; empty if these are outside of the cluster.
     pub hosts: Vec<HostRef>,
     /// The components with backed-up data that have a member on one of these hosts, by name.
-    pub beside: Vec<Name>,
+    pub colocated: Vec<Name>,
     /// Where people keep its passphrase outside of the cluster.
     pub pass: Option<String>,
 }
@@ -65,7 +65,7 @@ pub(crate) fn recovery_table(checked: &Checked<'_>) -> RecoveryTable {
     for backup in &copied {
         let Backup {
             store,
-            keeper,
+            repository,
             promise: Some(promise),
             claim,
             ..
@@ -78,19 +78,21 @@ pub(crate) fn recovery_table(checked: &Checked<'_>) -> RecoveryTable {
         let within = claim.and_then(|claim| claim.within.as_ref());
         table.rows.push(RecoveryRow {
             component: (*store).clone(),
-            backups: name_of(*keeper).clone(),
+            backups: name_of(*repository).clone(),
             losing: promise.losing.value,
             claimed_losing: losing.map(|set| set.value),
-            within: promise.back_within,
+            within: promise.rto,
             claimed_within: within.map(|set| set.value),
         });
-        let keeper = keepers.entry(name_of(*keeper));
-        let (_, beside) = keeper.or_insert_with(|| (promise, BTreeSet::new()));
+        let repository = keepers.entry(name_of(*repository));
+        let (_, colocated) = repository.or_insert_with(|| (promise, BTreeSet::new()));
         let declaration = checked.declarations.get(*store);
-        let groups = declaration.into_iter().flat_map(|own| &own.groups);
+        let groups = declaration
+            .into_iter()
+            .flat_map(|declared| &declared.groups);
         let mut members = groups.flat_map(|group| &group.members);
         if members.any(|member| promise.hosts.contains(&member.host)) {
-            beside.insert(*store);
+            colocated.insert(*store);
         }
     }
     if table.rows.is_empty() {
@@ -98,11 +100,11 @@ pub(crate) fn recovery_table(checked: &Checked<'_>) -> RecoveryTable {
     }
     table.rows.sort_by(|a, b| a.component.cmp(&b.component));
     let keepers = keepers.into_iter();
-    table.keepers = keepers
-        .map(|(name, (promise, beside))| Keeper {
+    table.repositories = keepers
+        .map(|(name, (promise, colocated))| BackupRepository {
             name: name.clone(),
             hosts: promise.hosts.clone(),
-            beside: beside.into_iter().cloned().collect(),
+            colocated: colocated.into_iter().cloned().collect(),
             pass: promise.pass.clone(),
         })
         .collect();
@@ -116,7 +118,7 @@ pub(crate) fn recovery_table(checked: &Checked<'_>) -> RecoveryTable {
         if let Some(reason) = reason(checked, *component) {
             table.may_be_lost.insert(name.clone(), reason);
         } else if component.backs_up().is_empty() {
-            table.not_copied.insert(name.clone());
+            table.not_backed_up.insert(name.clone());
         }
     }
     table

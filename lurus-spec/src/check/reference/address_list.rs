@@ -10,7 +10,7 @@ use crate::model::Setting;
 use crate::product::BUILT_IN;
 use crate::report::{Diagnostic, Report};
 
-pub(in crate::check) const BESIDE: Rule = Rule {
+pub(in crate::check) const ADDRESS_LIST: Rule = Rule {
     code: "L0418",
     ensures: "Ensure a client that expects one address has a proxy, an agent or an instance on its own host.",
     explain: r#"`pg.primary().dsn("app")`, `cache.url()`, `consul.http()` and `api.url()` are one address, because each client uses the proxy,
@@ -26,14 +26,14 @@ add a load balancer:
 It is an error if the list breaks the time of `survives_within(…)`, or if it joins the URLs of several proxies. Otherwise it is a
 warning, which you can accept if the client reads the list and has timeouts."#,
     source: "RFC 3986, section 3.2: a URL has one host; libpq: `connect_timeout` is unlimited by default",
-    check: Check::Described(beside),
+    check: Check::Described(check_address_lists),
 };
 
-fn beside(view: &View<'_>, report: &mut Report) {
+fn check_address_lists(view: &View<'_>, report: &mut Report) {
     for (client, declaration) in &view.declared {
         for list in unexpected_lists(&view.by_component, *client) {
             // `L0419` is an error for the same list.
-            if !single_host::takes_apart(*client, &list.need.endpoint) {
+            if !single_host::splits_address(*client, &list.need.endpoint) {
                 report.extend(finding(view, *client, declaration, &list));
             }
         }
@@ -52,14 +52,14 @@ fn finding(
     let title = format!("`{group}` needs an instance of `{server}` on {hosts}");
     let broken = broken_time(view, name_of(client), declaration, list);
     let mut finding = if broken.is_some() || joins_urls_of_proxies(view, client, list) {
-        BESIDE.error(title)
+        ADDRESS_LIST.error(title)
     } else if complete_address::joins_text(client, &need.endpoint) {
         // `L0420` has the same advice.
         return None;
     } else {
-        BESIDE.warning(title)
+        ADDRESS_LIST.warning(title)
     };
-    let count = list.entrance.group.members.len();
+    let count = list.entry_point.group.members.len();
     let gets = format!("gets a list of {count} addresses instead of one");
     finding = finding.primary(need.origin.clone(), gets);
     if let Some(member) = nearest.group.members.first() {
@@ -82,10 +82,10 @@ fn broken_time<'v>(
     list: &UnexpectedList<'_>,
 ) -> Option<&'v Setting<Duration>> {
     // A claim holds before and after a move, and need not in the passes between.
-    if declaration.optional.contains(&list.need.endpoint) || !view.cluster.held.is_empty() {
+    if declaration.optional.contains(&list.need.endpoint) || !view.cluster.pinned.is_empty() {
         return None;
     }
-    let hosts = list.entrance.group.hosts();
+    let hosts = list.entry_point.group.hosts();
     let claims = timed_claims(&view.site, &view.by_component, client, &hosts);
     claims.first().map(|claim| claim.time)
 }
@@ -99,7 +99,7 @@ fn joins_urls_of_proxies(
     let wanted = &list.need.endpoint;
     let mut parts = client.values().into_iter().flat_map(|value| value.parts());
     let is_built_in = view
-        .component(list.entrance.component)
+        .component(list.entry_point.component)
         .is_some_and(|proxy| BUILT_IN.iter().any(|it| it.manual.kind == proxy.kind()));
     parts.any(|part| matches!(part, Part::Urls { endpoint, .. } if endpoint == wanted))
         && is_proxied(&view.by_component, wanted)

@@ -1,12 +1,12 @@
 //! Checks that the parts in a component's values make whole addresses.
 
 use crate::component::{
-    Check, Component, Declaration, EndpointRef, Need, Part, Rule, Value, View, Way, name_of,
+    Check, Component, Declaration, EndpointRef, Need, Part, ProxyChoice, Rule, Value, View, name_of,
 };
 use crate::literal::Name;
 use crate::report::{Diagnostic, Report};
 
-pub(in crate::check) const WHOLE: Rule = Rule {
+pub(in crate::check) const COMPLETE_ADDRESS: Rule = Rule {
     code: "L0420",
     ensures: "Ensure a host comes with its port, and no path is joined to a list of addresses.",
     explain: r#"`pg.primary().host()` is the host of a load balancer, which has a port of its own. A driver that gets no port uses its default,
@@ -22,10 +22,10 @@ the last one. Run the service on each host of the client, or put a load balancer
     let haproxy = cluster.add(HaProxy::new("haproxy").on(hosts).balances(&api, "http", 8001));
     service.env("API_URL", haproxy.url("http", "http") + "/v1")"#,
     source: "RFC 3986 section 3.2: a URL has one host, and without a port the default of its scheme",
-    check: Check::Described(whole),
+    check: Check::Described(check_complete_address),
 };
 
-fn whole(view: &View<'_>, report: &mut Report) {
+fn check_complete_address(view: &View<'_>, report: &mut Report) {
     for (component, declaration) in &view.declared {
         let (name, values) = (name_of(*component), component.values());
         for need in &declaration.needs {
@@ -57,7 +57,7 @@ fn half(view: &View<'_>, name: &Name, values: &[&Value], need: &Need) -> Option<
     };
     let has_http = view
         .declaration(store)
-        .is_some_and(|own| own.endpoint("http").is_some());
+        .is_some_and(|declaration| declaration.endpoint("http").is_some());
     let for_http = match has_http && wanted.endpoint != "http" {
         true => "; for HTTP, take both from `.http()`",
         false => "",
@@ -65,8 +65,8 @@ fn half(view: &View<'_>, name: &Name, values: &[&Value], need: &Need) -> Option<
     let title = format!("`{name}` gets the {has} of `{store}`, but not its {lacks}");
     // A port alone fails loudly, and may be meant for a firewall or a label.
     let finding = match has_host {
-        true => WHOLE.error(title),
-        false => WHOLE.warning(title),
+        true => COMPLETE_ADDRESS.error(title),
+        false => COMPLETE_ADDRESS.warning(title),
     };
     Some(
         finding
@@ -119,13 +119,17 @@ fn joined_list(
 ) -> Option<Diagnostic> {
     let (endpoint, is_path) = joined(pair).filter(|(endpoint, _)| **endpoint == need.endpoint)?;
     let client = declaration.group(&need.group);
-    let way = Way::of(&view.by_component, client, endpoint).filter(Way::is_list)?;
-    let knows_all = matches!(way, Way::Each(_));
-    let (count, other) = (way.entrances()[0].group.members.len(), &endpoint.component);
+    let connection_path =
+        ProxyChoice::of(&view.by_component, client, endpoint).filter(ProxyChoice::is_list)?;
+    let knows_all = matches!(connection_path, ProxyChoice::Each(_));
+    let (count, other) = (
+        connection_path.entry_points()[0].group.members.len(),
+        &endpoint.component,
+    );
     let title = format!("`{name}` joins text to a list of {count} addresses of `{other}`");
     let finding = match is_path && !knows_all {
-        true => WHOLE.error(title),
-        false => WHOLE.warning(title),
+        true => COMPLETE_ADDRESS.error(title),
+        false => COMPLETE_ADDRESS.warning(title),
     };
     let (variable, port) = (other.as_str().replace('-', "_"), &endpoint.endpoint);
     let help = match knows_all {

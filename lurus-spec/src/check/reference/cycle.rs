@@ -32,18 +32,18 @@ fn no_cycle(view: &View<'_>, report: &mut Report) {
             break;
         }
     }
-    let mut told: BTreeSet<&Name> = BTreeSet::new();
+    let mut reported: BTreeSet<&Name> = BTreeSet::new();
     for start in edges.keys() {
-        if told.contains(start) {
+        if reported.contains(start) {
             continue;
         }
         let Some(circle) = shortest_circle(&edges, start) else {
             continue;
         };
-        told.extend(&circle);
+        reported.extend(&circle);
         let next = || circle.iter().copied().cycle().skip(1).take(circle.len());
-        let way: Vec<String> = next().map(|to| format!("needs `{to}`")).collect();
-        let title = format!("`{start}` {}", way.join(", which "));
+        let cycle_path: Vec<String> = next().map(|to| format!("needs `{to}`")).collect();
+        let title = format!("`{start}` {}", cycle_path.join(", which "));
         let steps = circle.iter().copied().zip(next());
         let places = steps.map(|(from, to)| (edges[from][to], format!("`{from}` needs `{to}`")));
         report.push(at_each(NO_CYCLE.error(title), places).help(
@@ -68,7 +68,7 @@ fn needs_of<'v>(view: &'v View<'_>) -> Edges<'v> {
     let mut edges = Edges::new();
     for (component, declaration) in &view.declared {
         let name = name_of(*component);
-        for need in declaration.vital() {
+        for need in declaration.required_needs() {
             let in_front = fronts.get(&need.endpoint).into_iter().flatten().copied();
             let targets = std::iter::once(&need.endpoint.component).chain(in_front);
             for target in targets.filter(|target| *target != name) {
@@ -87,12 +87,12 @@ fn shortest_circle<'v>(edges: &Edges<'v>, start: &'v Name) -> Option<Vec<&'v Nam
     while let Some(at) = queue.pop_front() {
         for next in edges.get(at)?.keys() {
             if *next == start {
-                let mut way = vec![at];
-                while let Some(before) = came_from.get(way[way.len() - 1]) {
-                    way.push(before);
+                let mut cycle_path = vec![at];
+                while let Some(before) = came_from.get(cycle_path[cycle_path.len() - 1]) {
+                    cycle_path.push(before);
                 }
-                way.reverse();
-                return Some(way);
+                cycle_path.reverse();
+                return Some(cycle_path);
             }
             if !came_from.contains_key(next) {
                 came_from.insert(next, at);

@@ -44,8 +44,14 @@ fn images(view: &View<'_>, report: &mut Report) {
             ),
         }
         for group in &declaration.groups {
-            if let Some(own) = group.image {
-                pinned(inventory, own, &group.name, &meta.name.origin, report);
+            if let Some(custom_image) = group.image {
+                pinned(
+                    inventory,
+                    custom_image,
+                    &group.name,
+                    &meta.name.origin,
+                    report,
+                );
             }
         }
     }

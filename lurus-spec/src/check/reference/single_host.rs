@@ -1,6 +1,6 @@
 //! Checks that a value with one host stands for one address.
 
-use crate::component::{Check, Component, EndpointRef, Part, Rule, View, Way, name_of};
+use crate::component::{Check, Component, EndpointRef, Part, ProxyChoice, Rule, View, name_of};
 use crate::localization::listed;
 use crate::report::Report;
 
@@ -19,23 +19,24 @@ such as `nats.servers()`, and the login apart.",
 fn single(view: &View<'_>, report: &mut Report) {
     for (component, declaration) in &view.declared {
         let needs = declaration.needs.iter();
-        for need in needs.filter(|need| takes_apart(*component, &need.endpoint)) {
+        for need in needs.filter(|need| splits_address(*component, &need.endpoint)) {
             let client = declaration.group(&need.group);
-            let way = Way::of(&view.by_component, client, &need.endpoint).filter(Way::is_list);
-            let (servers, help) = match way {
-                None | Some(Way::Beside(_)) => continue,
-                Some(Way::Each(entrance)) => (
-                    entrance.group,
+            let connection_path = ProxyChoice::of(&view.by_component, client, &need.endpoint)
+                .filter(ProxyChoice::is_list);
+            let (servers, help) = match connection_path {
+                None | Some(ProxyChoice::Colocated(_)) => continue,
+                Some(ProxyChoice::Each(entry_point)) => (
+                    entry_point.group,
                     "pass all addresses, such as `.servers()`, and the login apart".to_owned(),
                 ),
-                Some(Way::Distant {
-                    entrance,
+                Some(ProxyChoice::Remote {
+                    entry_point,
                     unserved,
                     nearest,
                 }) => {
                     let hosts = listed(unserved.iter().map(|host| host.name()));
                     (
-                        entrance.group,
+                        entry_point.group,
                         format!("run `{}` on {hosts} too", nearest.group.name),
                     )
                 }
@@ -56,7 +57,7 @@ fn single(view: &View<'_>, report: &mut Report) {
 }
 
 /// Whether a value of the client has only the host or only the port of an endpoint.
-pub(super) fn takes_apart(client: &dyn Component, wanted: &EndpointRef) -> bool {
+pub(super) fn splits_address(client: &dyn Component, wanted: &EndpointRef) -> bool {
     let mut parts = client.values().into_iter().flat_map(|value| value.parts());
     parts.any(|part| matches!(part, Part::Host(of) | Part::Port(of) if of == wanted))
 }

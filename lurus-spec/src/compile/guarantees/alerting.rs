@@ -1,7 +1,7 @@
 //! Which alerts exist, and how soon they fire.
 
 use super::Deployed;
-use crate::component::monitoring::{WrittenKind, WrittenRules};
+use crate::component::monitoring::{CustomRuleKind, CustomRules};
 use crate::guarantees::{CLUSTER, Fact, Kind, Verb, Writer};
 use crate::literal::Duration;
 
@@ -18,9 +18,9 @@ pub(super) fn add(one: &Deployed<'_>, facts: &mut Vec<Fact>) {
     }
 
     let mut team = Writer::new(facts, CLUSTER, Kind::Alerting);
-    let files = one.declaration.written_rules.iter();
-    for (group, rule) in files.flat_map(WrittenRules::rules) {
-        if !matches!(rule.kind, WrittenKind::Alert) {
+    let files = one.declaration.custom_rules.iter();
+    for (group, rule) in files.flat_map(CustomRules::rules) {
+        if !matches!(rule.kind, CustomRuleKind::Alert) {
             continue;
         }
         let name = &rule.name.value;

@@ -1,95 +1,95 @@
 //! Who can connect to which port, with which login and encryption.
 
 use super::Deployed;
-use crate::component::{Cluster, Endpoint, EndpointRef, Served, Transport};
+use crate::component::{Cluster, Endpoint, EndpointRef, ServedBy, Transport};
 use crate::guarantees::{CLUSTER, Fact, HOST, Kind, Verb, Writer, source};
-use crate::plan::{Ingress, Outside};
+use crate::plan::{ExternalClients, Ingress};
 
 pub(super) fn of_cluster(cluster: &Cluster, facts: &mut Vec<Fact>) {
-    let mut own = Writer::new(facts, CLUSTER, Kind::Reach);
+    let mut writer = Writer::new(facts, CLUSTER, Kind::Reach);
     if cluster.operators.is_empty() {
-        own.allows("SSH from anyone");
+        writer.allows("SSH from anyone");
     }
     for network in &cluster.operators {
         let from = source(network.value);
-        own.allows(&format!("SSH from {from}"));
-        own.allows(&format!("access to stores and monitoring from {from}"));
+        writer.allows(&format!("SSH from {from}"));
+        writer.allows(&format!("access to stores and monitoring from {from}"));
     }
     for network in &cluster.trusted {
-        own.allows(&format!("plaintext on network {}", network.value.name()));
+        writer.allows(&format!("plaintext on network {}", network.value.name()));
     }
     for network in &cluster.trusts_public {
         let name = network.value.name();
-        own.allows(&format!("plaintext between public addresses of {name}"));
+        writer.allows(&format!("plaintext between public addresses of {name}"));
     }
     for (target, namespace) in &cluster.monitors {
-        own.allows(&format!("scraping by {namespace} on {}", target.value));
+        writer.allows(&format!("scraping by {namespace} on {}", target.value));
     }
     for component in &cluster.without_tls {
         Writer::new(facts, &component.value, Kind::Reach).allows("plaintext to its stores");
     }
     for host in cluster.inventory.hosts() {
-        let mut own = Writer::new(facts, format!("{HOST}{}", host.name), Kind::Reach);
-        own.notes(&format!("SSH port = {}", host.ssh_port()));
+        let mut writer = Writer::new(facts, format!("{HOST}{}", host.name), Kind::Reach);
+        writer.notes(&format!("SSH port = {}", host.ssh_port()));
         if !host.public_addresses().is_empty() {
-            own.allows("a public address");
+            writer.allows("a public address");
         }
         for open in &host.open_ports {
             let (port, protocol) = (open.value.port, open.value.protocol());
-            own.allows(&format!("port {port}/{protocol} from anyone"));
+            writer.allows(&format!("port {port}/{protocol} from anyone"));
         }
     }
 }
 
 pub(super) fn add(one: &Deployed<'_>, all: &[Deployed<'_>], facts: &mut Vec<Fact>) {
-    let mut own = Writer::new(facts, one.name, Kind::Reach);
-    protections(one, &mut own);
-    connections(one, all, &mut own);
+    let mut writer = Writer::new(facts, one.name, Kind::Reach);
+    protections(one, &mut writer);
+    connections(one, all, &mut writer);
     for workload in one.workloads() {
         let openings = one.plan.ingress.iter();
         for opening in openings.filter(|opening| opening.group == workload.name) {
-            opened(one, all, opening, &mut own);
+            opened(one, all, opening, &mut writer);
         }
         if !one.plan.operators.is_empty() {
             for port in &workload.published {
-                own.notes(&format!("operators reach port {port}"));
+                writer.notes(&format!("operators reach port {port}"));
             }
         }
     }
 }
 
-fn protections(one: &Deployed<'_>, own: &mut Writer<'_>) {
+fn protections(one: &Deployed<'_>, writer: &mut Writer<'_>) {
     let encryption = one.plan.encryption(one.name);
     if encryption.is_used() {
-        own.ensures("TLS");
+        writer.ensures("TLS");
     }
     if !encryption.allows_plain() {
-        own.ensures("that plaintext is refused");
+        writer.ensures("that plaintext is refused");
     }
     for endpoint in &one.declaration.endpoints {
         if endpoint.login.is_some() {
-            own.ensures(&format!("a password for {}", endpoint.protocol));
+            writer.ensures(&format!("a password for {}", endpoint.protocol));
         }
         for login in endpoint.login.iter().chain(&endpoint.logins) {
-            own.notes(&format!(
+            writer.notes(&format!(
                 "user {} has secret {}",
                 login.user, login.password
             ));
         }
-        if let Served::Outside(remote) = &endpoint.served {
-            own.notes(&format!("outside server {remote}"));
-            if !matches!(endpoint.transport, Transport::Plain) {
-                own.ensures("TLS");
+        if let ServedBy::External(remote) = &endpoint.served {
+            writer.notes(&format!("outside server {remote}"));
+            if !matches!(endpoint.transport, Transport::Plaintext) {
+                writer.ensures("TLS");
             }
             if matches!(endpoint.transport, Transport::Verified { .. }) {
-                own.ensures("a verified certificate");
+                writer.ensures("a verified certificate");
             }
         }
     }
 }
 
 /// They stand with the client, so that a new service adds lines at one place only.
-fn connections(one: &Deployed<'_>, all: &[Deployed<'_>], own: &mut Writer<'_>) {
+fn connections(one: &Deployed<'_>, all: &[Deployed<'_>], writer: &mut Writer<'_>) {
     for need in &one.declaration.needs {
         let Some((server, endpoint)) = find(all, &need.endpoint) else {
             continue;
@@ -98,25 +98,26 @@ fn connections(one: &Deployed<'_>, all: &[Deployed<'_>], own: &mut Writer<'_>) {
         let is_store = server.workloads().any(|it| !it.volumes.is_empty());
         // With a password, the secret is what weakens.
         if one.is_application && is_store && !server.is_application && endpoint.login.is_none() {
-            own.add(Verb::Allows, &text, "no password");
+            writer.add(Verb::Allows, &text, "no password");
         } else if server.name != one.name {
-            own.notes(&text);
+            writer.notes(&text);
         }
     }
 }
 
-fn opened(one: &Deployed<'_>, all: &[Deployed<'_>], opening: &Ingress, own: &mut Writer<'_>) {
+fn opened(one: &Deployed<'_>, all: &[Deployed<'_>], opening: &Ingress, writer: &mut Writer<'_>) {
     let Ingress { group, port, from } = opening;
     let mut fronts = one.declaration.fronts.iter();
     let endpoint = match fronts.find(|front| &front.group == group && &front.port == port) {
         Some(front) => find(all, &front.endpoint).map(|(_, endpoint)| endpoint),
         None => one.declaration.endpoints.iter().find(|endpoint| {
-            endpoint.group() == Some((group, port)) || endpoint.plain_port.as_ref() == Some(port)
+            endpoint.group() == Some((group, port))
+                || endpoint.plaintext_port.as_ref() == Some(port)
         }),
     };
     let from = match from {
-        Outside::Anyone => "anyone".to_owned(),
-        Outside::Network(network) => source(*network),
+        ExternalClients::Anyone => "anyone".to_owned(),
+        ExternalClients::Network(network) => source(*network),
     };
     let first = one.plan.workload(group).and_then(|it| it.members.first());
     let number = first.and_then(|member| member.port(port));
@@ -128,7 +129,7 @@ fn opened(one: &Deployed<'_>, all: &[Deployed<'_>], opening: &Ingress, own: &mut
         None => (format!("port {port}"), ""),
     };
     let text = format!("{what} from {from}");
-    own.add(Verb::Allows, &text, &format!("{number}{login}"));
+    writer.add(Verb::Allows, &text, &format!("{number}{login}"));
 }
 
 fn find<'a>(

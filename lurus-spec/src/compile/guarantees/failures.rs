@@ -14,7 +14,7 @@ use crate::model::{Loss, Recovery};
 use crate::product::rules::failover::pause_of;
 
 /// Above this, only claims count: going from ten instances to nine is no news.
-const MOST_FAILURES: usize = 2;
+const MAX_FAILURES: usize = 2;
 
 pub(super) fn survival(checked: &Checked<'_>, all: &[Deployed<'_>], facts: &mut Vec<Fact>) {
     let cluster = checked.cluster;
@@ -44,12 +44,12 @@ pub(super) fn survival(checked: &Checked<'_>, all: &[Deployed<'_>], facts: &mut 
         let Some(deployed) = all.iter().find(|one| *one.name == row.component) else {
             continue;
         };
-        let mut own = Writer::new(facts, &row.component, Kind::Survival);
+        let mut writer = Writer::new(facts, &row.component, Kind::Survival);
         for (domain, count) in [("host", Some(row.hosts)), ("zone", row.zones)] {
-            match count.map(|count| count.min(MOST_FAILURES)) {
+            match count.map(|count| count.min(MAX_FAILURES)) {
                 None => {}
-                Some(0) => own.notes(&format!("one {domain} failure can stop it")),
-                Some(count) => own.ensures(&format!("tolerated {domain} failures >= {count}")),
+                Some(0) => writer.notes(&format!("one {domain} failure can stop it")),
+                Some(count) => writer.ensures(&format!("tolerated {domain} failures >= {count}")),
             }
         }
         if let Some(time) = cluster.failover_time(&row.component)
@@ -63,14 +63,14 @@ pub(super) fn survival(checked: &Checked<'_>, all: &[Deployed<'_>], facts: &mut 
                 .map(|setting| format!("if clients set {setting}"))
                 .or(for_lists);
             if remark.is_none() {
-                own.ensures("failover for clients with default settings");
+                writer.ensures("failover for clients with default settings");
             }
             let text = format!("claimed failover time <= {}", time.value);
-            own.add(Verb::Ensures, &text, &remark.unwrap_or_default());
+            writer.add(Verb::Ensures, &text, &remark.unwrap_or_default());
         }
         let claims = cluster.survives.iter().map(|claim| &claim.value);
         for claim in claims.filter(|claim| !claim.except.contains(&row.component)) {
-            own.ensures(&claimed(claim, claim.count));
+            writer.ensures(&claimed(claim, claim.count));
         }
     }
 }
@@ -89,14 +89,14 @@ fn claimed(claim: &Loss, count: usize) -> String {
 fn of_site(site: &SiteClaim<'_>, facts: &mut Vec<Fact>) {
     let (claim, outages) = (site.claim, &site.outages);
     let subject = format!("{}/{}", site.edge, site.site);
-    let mut own = Writer::new(facts, subject, Kind::Survival);
+    let mut writer = Writer::new(facts, subject, Kind::Survival);
     for outage in outages {
-        own.notes(&format!("{OUTAGE}{}", outage.when()));
+        writer.notes(&format!("{OUTAGE}{}", outage.when()));
     }
     let smallest = outages.first();
     let survived = smallest.map_or(claim.count, |outage| outage.lost.len() - 1);
     if survived > 0 {
-        own.ensures(&claimed(claim, survived));
+        writer.ensures(&claimed(claim, survived));
     }
     if claim.named.is_none() {
         let alone = outages.iter().filter(|outage| outage.lost.len() == 1);
@@ -106,7 +106,7 @@ fn of_site(site: &SiteClaim<'_>, facts: &mut Vec<Fact>) {
             claim.domain,
             alone.len()
         );
-        own.add(Verb::Ensures, &text, &listed(alone));
+        writer.add(Verb::Ensures, &text, &listed(alone));
     }
 }
 
@@ -114,28 +114,29 @@ fn of_site(site: &SiteClaim<'_>, facts: &mut Vec<Fact>) {
 pub(super) fn recovery(checked: &Checked<'_>, keeper: &Deployed<'_>, facts: &mut Vec<Fact>) {
     let site = &checked.site;
     for store in keeper.component.backs_up() {
-        let mut own = Writer::new(facts, store, Kind::Recovery);
-        own.ensures("backups");
-        let offsite = || keeper.component.promises_offsite(site, store);
+        let mut writer = Writer::new(facts, store, Kind::Recovery);
+        writer.ensures("backups");
+        let offsite = || keeper.component.offsite_objectives(site, store);
         let is_beside = is_lost_with(keeper.component, store, site, &checked.declarations);
         let promise = is_beside.then(offsite).flatten();
-        if let Some(promise) = promise.or_else(|| keeper.component.promises(site, store)) {
-            own.ensures(&format!("RPO <= {}", promise.losing.value));
+        if let Some(promise) = promise.or_else(|| keeper.component.recovery_objectives(site, store))
+        {
+            writer.ensures(&format!("RPO <= {}", promise.losing.value));
             if promise.hosts.is_empty() {
-                own.ensures("backups outside the cluster");
+                writer.ensures("backups outside the cluster");
             }
         }
         if let Some(promise) = offsite().filter(|_| keeper.component.claims_break_in()) {
-            own.ensures(&format!("RPO after a break-in <= {}", promise.losing.value));
+            writer.ensures(&format!("RPO after a break-in <= {}", promise.losing.value));
         }
         let Some(claim) = Recovery::about(&checked.cluster.recovers, store, keeper.name) else {
             continue;
         };
         if let Some(losing) = &claim.value.losing {
-            own.ensures(&format!("claimed RPO <= {}", losing.value));
+            writer.ensures(&format!("claimed RPO <= {}", losing.value));
         }
         if let Some(within) = &claim.value.within {
-            own.ensures(&format!("claimed RTO <= {}", within.value));
+            writer.ensures(&format!("claimed RTO <= {}", within.value));
         }
     }
 }

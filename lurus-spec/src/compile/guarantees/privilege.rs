@@ -9,15 +9,15 @@ use crate::literal::SecretName;
 use crate::plan::Workload;
 
 pub(super) fn add(one: &Deployed<'_>, facts: &mut Vec<Fact>) {
-    let mut own = Writer::new(facts, one.name, Kind::Privilege);
+    let mut writer = Writer::new(facts, one.name, Kind::Privilege);
     for workload in one.workloads() {
-        container(one, workload, &mut own);
-        mounts(one, workload, &mut own);
+        container(one, workload, &mut writer);
+        mounts(one, workload, &mut writer);
     }
     if one.declaration.groups.iter().any(|group| group.on_host) {
-        own.allows("a program outside any container");
+        writer.allows("a program outside any container");
     }
-    secrets(one, &mut own);
+    secrets(one, &mut writer);
     // In a diff, another account's image looks like a new tag. A subject of its own lets an exporter go without a weakening.
     for workload in one.workloads().filter(|workload| workload.build.is_none()) {
         let subject = match &workload.name == one.name {
@@ -32,52 +32,52 @@ pub(super) fn add(one: &Deployed<'_>, facts: &mut Vec<Fact>) {
 /// Each key is a subject, so that it can be removed with its protection.
 pub(super) fn of_keys(cluster: &Cluster, facts: &mut Vec<Fact>) {
     for (name, key) in &cluster.keys {
-        let mut own = Writer::new(facts, format!("key:{name}"), Kind::Durability);
+        let mut writer = Writer::new(facts, format!("key:{name}"), Kind::Durability);
         match key.is_rotated {
-            true => own.notes("that it rotates when it is named"),
-            false => own.ensures("that it is never rotated"),
+            true => writer.notes("that it rotates when it is named"),
+            false => writer.ensures("that it is never rotated"),
         }
     }
 }
 
-fn container(one: &Deployed<'_>, workload: &Workload, own: &mut Writer<'_>) {
+fn container(one: &Deployed<'_>, workload: &Workload, writer: &mut Writer<'_>) {
     let user = workload.user.as_deref();
     match user.and_then(|user| user.split(':').next()) {
-        Some("0" | "root") => own.allows("running as root"),
-        Some(_) if one.is_application => own.ensures("a user other than root"),
-        None if one.is_application => own.notes("its image chooses the user"),
+        Some("0" | "root") => writer.allows("running as root"),
+        Some(_) if one.is_application => writer.ensures("a user other than root"),
+        None if one.is_application => writer.notes("its image chooses the user"),
         Some(_) | None => {}
     }
     if one.is_application && workload.read_only {
-        own.ensures("a read-only root file system");
+        writer.ensures("a read-only root file system");
     }
     let container = &workload.container;
     for capability in container.capabilities() {
-        own.allows(&format!("capability {capability}"));
+        writer.allows(&format!("capability {capability}"));
     }
     for group in &container.groups {
-        own.allows(&format!("supplementary group {group}"));
+        writer.allows(&format!("supplementary group {group}"));
     }
     if container.allows_setuid {
-        own.allows("setuid programs");
+        writer.allows("setuid programs");
     }
 }
 
-fn mounts(one: &Deployed<'_>, workload: &Workload, own: &mut Writer<'_>) {
+fn mounts(one: &Deployed<'_>, workload: &Workload, writer: &mut Writer<'_>) {
     let container = &workload.container;
     for mount in &workload.host_paths {
-        own.allows(&format!("reading host path {}", mount.path));
+        writer.allows(&format!("reading host path {}", mount.path));
     }
     for mount in &container.host_mounts {
         let path = &mount.source;
         // A read-only mount does not restrict a socket.
         if path.as_str().ends_with(".sock") {
-            own.allows(&format!("using host socket {path}"));
+            writer.allows(&format!("using host socket {path}"));
             continue;
         }
-        own.allows(&format!("reading host path {path}"));
+        writer.allows(&format!("reading host path {path}"));
         if mount.is_writable {
-            own.allows(&format!("writing host path {path}"));
+            writer.allows(&format!("writing host path {path}"));
         }
     }
     for volume in &workload.shared_volumes {
@@ -88,14 +88,14 @@ fn mounts(one: &Deployed<'_>, workload: &Workload, own: &mut Writer<'_>) {
         if owner == one.name || one.component.backs_up().contains(&owner) {
             continue;
         }
-        own.allows(&format!("reading volume {} of {owner}", volume.name));
+        writer.allows(&format!("reading volume {} of {owner}", volume.name));
         if !container.read_only_shares.contains(&volume.mount) {
-            own.allows(&format!("writing volume {} of {owner}", volume.name));
+            writer.allows(&format!("writing volume {} of {owner}", volume.name));
         }
     }
 }
 
-fn secrets(one: &Deployed<'_>, own: &mut Writer<'_>) {
+fn secrets(one: &Deployed<'_>, writer: &mut Writer<'_>) {
     let held = one.workloads().flat_map(Workload::secrets);
     let held: BTreeSet<&SecretName> = held.map(|(name, _)| name).collect();
     for secret in &one.plan.secrets {
@@ -105,6 +105,6 @@ fn secrets(one: &Deployed<'_>, own: &mut Writer<'_>) {
         // Products exchange secrets to do their job, as a store does with its backups.
         let is_wiring = &secret.owner != one.name && !one.is_application && one.is_built_in();
         let verb = if is_wiring { Verb::Notes } else { Verb::Holds };
-        own.add(verb, &format!("secret {}", secret.name), "");
+        writer.add(verb, &format!("secret {}", secret.name), "");
     }
 }

@@ -342,41 +342,41 @@ fn weakened(before: &Guarantees, after: &Guarantees) -> Vec<String> {
 #[test]
 fn harmful_edits_weaken() {
     let before = guarantees("").unwrap();
-    let mut wrong = Vec::new();
+    let mut problems = Vec::new();
     for row in WEAKENING.lines() {
         let cells: Vec<&str> = row.split(" | ").collect();
         match guarantees(cells[0]) {
-            Err(why) => wrong.push(why),
+            Err(why) => problems.push(why),
             Ok(after) => {
                 let (done, undone) = (weakened(&before, &after), weakened(&after, &before));
                 let is_named = done.iter().any(|line| line.contains(cells[1]));
                 if !is_named || undone.is_empty() != (cells[2] == "yes") {
-                    wrong.push(format!("{row}: {done:#?}, undone: {undone:#?}"));
+                    problems.push(format!("{row}: {done:#?}, undone: {undone:#?}"));
                 }
             }
         }
     }
-    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+    assert!(problems.is_empty(), "{}", problems.join("\n"));
 }
 
 #[test]
 fn harmless_edits_weaken_nothing_and_releases_change_nothing() {
     let before = guarantees("").unwrap();
-    let mut wrong = Vec::new();
+    let mut problems = Vec::new();
     for edit in HARMLESS.into_iter().chain(INVISIBLE) {
         match guarantees(edit) {
-            Err(why) => wrong.push(why),
+            Err(why) => problems.push(why),
             Ok(after) => {
                 let weaker = weakened(&before, &after);
                 if !weaker.is_empty() {
-                    wrong.push(format!("{edit}: {weaker:#?}"));
+                    problems.push(format!("{edit}: {weaker:#?}"));
                 } else if (after == before) != INVISIBLE.contains(&edit) {
-                    wrong.push(format!("{edit}: {:#?}", after.changes_since(&before)));
+                    problems.push(format!("{edit}: {:#?}", after.changes_since(&before)));
                 }
             }
         }
     }
-    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+    assert!(problems.is_empty(), "{}", problems.join("\n"));
 }
 
 #[test]
@@ -461,7 +461,10 @@ pg warning: allows warning L1412 as accepted"#;
         .iter()
         .any(|new| line.contains(new))
     });
-    let former = Guarantees::parse(&(Vec::from_iter(same).join("\n") + FORMER));
-    assert_eq!(weakened(&former, &now), [""; 0]);
-    assert_ne!(weakened(&former, &guarantees("no login").unwrap()), [""; 0]);
+    let previous = Guarantees::parse(&(Vec::from_iter(same).join("\n") + FORMER));
+    assert_eq!(weakened(&previous, &now), [""; 0]);
+    assert_ne!(
+        weakened(&previous, &guarantees("no login").unwrap()),
+        [""; 0]
+    );
 }

@@ -2,23 +2,23 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::check::accepted::own_rules;
-use crate::check::{accept, all_rules, concerned};
+use crate::check::accepted::custom_rules;
+use crate::check::{accept, all_rules, findings_by_component};
 use crate::component::Cluster;
 use crate::guarantees::warning::{ACCEPTED, STATED};
 use crate::guarantees::{CLUSTER, Fact, Kind, Verb, Writer};
 use crate::literal::Name;
 use crate::report::{Code, Diagnostic, Report};
 use crate::settings::Record;
-use crate::settings::locations::Places;
+use crate::settings::locations::PathsByOrigin;
 
 pub(super) fn add_rules(cluster: &Cluster, facts: &mut Vec<Fact>) {
-    let mut own = Writer::new(facts, CLUSTER, Kind::Warning);
+    let mut writer = Writer::new(facts, CLUSTER, Kind::Warning);
     for rule in cluster.team_rules() {
-        own.add(Verb::Ensures, &format!("rule {}", rule.code), rule.ensures);
+        writer.add(Verb::Ensures, &format!("rule {}", rule.code), rule.ensures);
     }
     for requirement in &cluster.requirements {
-        own.ensures(&format!("requirement {:?}", requirement.name));
+        writer.ensures(&format!("requirement {:?}", requirement.name));
     }
 }
 
@@ -29,8 +29,8 @@ pub(super) fn titled(cluster: &Cluster, record: &Record, found: &Report) -> BTre
         return titled;
     }
     let mut rules = all_rules();
-    rules.extend(own_rules(cluster));
-    let places = Places::of(record);
+    rules.extend(custom_rules(cluster));
+    let places = PathsByOrigin::of(record);
     let (left, acceptances) = accept(cluster, found.clone());
     let accepted = acceptances
         .iter()
@@ -38,7 +38,7 @@ pub(super) fn titled(cluster: &Cluster, record: &Record, found: &Report) -> BTre
     // The titles of the findings that have a subject, a text and a verb in common, and the reason of each that is accepted.
     let mut alike: BTreeMap<_, BTreeMap<&str, Option<&str>>> = BTreeMap::new();
     for (warnings, reason) in accepted.chain([(&left, None)]) {
-        for (component, finding) in concerned(cluster, warnings) {
+        for (component, finding) in findings_by_component(cluster, warnings) {
             let code = finding.code.map_or("", Code::as_str);
             let subject = component.map_or(CLUSTER, Name::as_str);
             let key = (

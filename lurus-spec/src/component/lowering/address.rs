@@ -7,11 +7,14 @@ use serde::ser::SerializeStruct as _;
 use serde::{Serialize, Serializer};
 
 use crate::component::{
-    Declarations, Endpoint, EndpointRef, Entrance, Login, Lowering, Reach, Served, Way, entrances,
+    Declarations, Endpoint, EndpointRef, EntryPoint, Login, Lowering, ProxyChoice, Reach, ServedBy,
+    entry_points,
 };
 use crate::literal::{HostName, Ip, Name, Port, SecretName};
 use crate::model::Meta;
-use crate::plan::{Ask, Member, PlatformService, PortName, Remote, Role, StandIns, Symbol, sorted};
+use crate::plan::{
+    Ask, ExternalServer, FallbackProxies, Member, PlatformService, PortName, Role, Symbol, sorted,
+};
 
 /// The address of a member, as its peers and clients use it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -26,9 +29,9 @@ pub struct Peer {
 
 /// The destination when a consumer connects to an endpoint.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Reached<'a> {
+pub enum ResolvedEndpoint<'a> {
     /// The member on the consumer's own host.
-    Beside {
+    Colocated {
         /// The group. On a host where it has no member, [`Symbol::Beside`] is another group that leads to the same endpoint.
         group: &'a Name,
         /// The port.
@@ -44,7 +47,7 @@ pub enum Reached<'a> {
         port: Port,
     },
     /// An address outside the cluster.
-    Outside(&'a Remote),
+    External(&'a ExternalServer),
 }
 
 impl fmt::Display for Peer {
@@ -97,10 +100,10 @@ impl<'a> Lowering<'a> {
 
     /// `address:port` of every member behind an endpoint, for a program that looks names up only at start. The
     /// component must list the endpoint in [`Declaration::pins`].
-    pub(crate) fn lasting(&self, endpoint: &EndpointRef) -> Vec<String> {
+    pub(crate) fn stable_addresses(&self, endpoint: &EndpointRef) -> Vec<String> {
         match resolve(self.declarations, endpoint) {
             None => Vec::new(),
-            Some(Entry::Outside(remote)) => vec![remote.to_string()],
+            Some(Entry::External(remote)) => vec![remote.to_string()],
             Some(Entry::Group { group, port }) => {
                 let members = self.members(group).iter();
                 members
@@ -108,7 +111,7 @@ impl<'a> Lowering<'a> {
                     .collect()
             }
             Some(Entry::Role { group, role }) => {
-                let (address, port) = self.led(group, &role);
+                let (address, port) = self.role_address(group, &role);
                 vec![format!("{address}:{port}")]
             }
         }
@@ -134,7 +137,7 @@ impl<'a> Lowering<'a> {
     /// True when a member can listen on its [`Symbol::OwnIp`]. Otherwise traffic to that address reaches the member
     /// only indirectly, and it must listen on [`Symbol::OwnBind`].
     pub(crate) fn listens_on_own_ip(&self) -> bool {
-        !self.platform.has_own_network()
+        !self.platform.has_member_network()
     }
 
     /// The host of a member, if the member cannot move to another host on this target.
@@ -178,7 +181,7 @@ impl<'a> Lowering<'a> {
 
     /// True when the value of a secret comes from outside, so that it may be any text. A component declares this for
     /// its own secrets. A secret without a component belongs to an outside service.
-    pub(crate) fn is_given(&self, secret: &SecretName) -> bool {
+    pub(crate) fn is_provided(&self, secret: &SecretName) -> bool {
         let owner = self.declarations.owner_of_secret(secret);
         owner.is_none_or(|owner| owner.given.contains_key(secret))
     }
@@ -190,13 +193,20 @@ impl<'a> Lowering<'a> {
         endpoint: &'e EndpointRef,
         path: &str,
     ) -> Option<&'e EndpointRef> {
-        let ways = &self.endpoint(endpoint)?.hands_on;
-        if ways.is_empty() {
+        let onward_routes = &self.endpoint(endpoint)?.hands_on;
+        if onward_routes.is_empty() {
             return Some(endpoint);
         }
-        let fitting = ways.iter().filter(|way| path.starts_with(&way.path));
+        let fitting = onward_routes
+            .iter()
+            .filter(|onward_route| path.starts_with(&onward_route.path));
         // The checks reject needs that form a circle, so this recursion ends.
-        self.answering(&fitting.max_by_key(|way| way.path.len())?.to, path)
+        self.answering(
+            &fitting
+                .max_by_key(|onward_route| onward_route.path.len())?
+                .to,
+            path,
+        )
     }
 
     /// The group and port that clients of an endpoint connect to: its own, or those of the component in front of it.
@@ -204,7 +214,7 @@ impl<'a> Lowering<'a> {
     pub fn entry(&self, endpoint: &EndpointRef) -> Option<(&'a Name, &'a PortName)> {
         match resolve(self.declarations, endpoint)? {
             Entry::Group { group, port } => Some((group, port)),
-            Entry::Role { .. } | Entry::Outside(_) => None,
+            Entry::Role { .. } | Entry::External(_) => None,
         }
     }
 
@@ -220,7 +230,7 @@ impl<'a> Lowering<'a> {
             };
             match resolve(self.declarations, &reference)? {
                 Entry::Role { group: of, role } if of == group => Some(role),
-                Entry::Role { .. } | Entry::Group { .. } | Entry::Outside(_) => None,
+                Entry::Role { .. } | Entry::Group { .. } | Entry::External(_) => None,
             }
         });
         roles
@@ -232,7 +242,7 @@ impl<'a> Lowering<'a> {
     ///
     /// # Panics
     /// When the platform cannot route clients to roles. The checks reject needs of such endpoints earlier.
-    fn led(&self, group: &Name, role: &Role) -> (String, Port) {
+    fn role_address(&self, group: &Name, role: &Role) -> (String, Port) {
         let cluster = self.site.identity();
         let address = self.platform.role_address(cluster, group, role);
         let first = self.members(group).first();
@@ -245,53 +255,60 @@ impl<'a> Lowering<'a> {
 
     /// The destination when `consumer` uses an endpoint. Clients that know every member get all of them. Otherwise
     /// clients use the member, proxy or agent on their own host, if each of the consumer's hosts has one, and any member if not.
-    pub fn reached(&self, consumer: &Name, endpoint: &EndpointRef) -> Option<Reached<'a>> {
+    pub fn reached(&self, consumer: &Name, endpoint: &EndpointRef) -> Option<ResolvedEndpoint<'a>> {
         match resolve(self.declarations, endpoint)? {
             Entry::Group { .. } => {}
             Entry::Role { group, role } => {
-                let (address, port) = self.led(group, &role);
-                return Some(Reached::Role { address, port });
+                let (address, port) = self.role_address(group, &role);
+                return Some(ResolvedEndpoint::Role { address, port });
             }
-            Entry::Outside(remote) => return Some(Reached::Outside(remote)),
+            Entry::External(remote) => return Some(ResolvedEndpoint::External(remote)),
         }
-        let way = self.way(consumer, endpoint)?;
-        let entrance = &way.entrances()[0];
+        let connection_path = self.connection_path(consumer, endpoint)?;
+        let entrance = &connection_path.entry_points()[0];
         let group = &entrance.group.name;
         let port = port_for(
             self.declarations,
             endpoint,
             entrance,
-            self.is_plain(consumer),
+            self.is_plaintext_only(consumer),
         );
-        Some(match way {
-            Way::Beside(_) => Reached::Beside { group, port },
-            Way::Distant { .. } | Way::Each(_) => Reached::Members(self.peers(group, port)),
+        Some(match connection_path {
+            ProxyChoice::Colocated(_) => ResolvedEndpoint::Colocated { group, port },
+            ProxyChoice::Remote { .. } | ProxyChoice::Each(_) => {
+                ResolvedEndpoint::Members(self.peers(group, port))
+            }
         })
     }
 
     /// The groups to which the members of `consumer` connect for an endpoint.
-    pub(crate) fn way(&self, consumer: &Name, endpoint: &EndpointRef) -> Option<Way<'a>> {
+    pub(crate) fn connection_path(
+        &self,
+        consumer: &Name,
+        endpoint: &EndpointRef,
+    ) -> Option<ProxyChoice<'a>> {
         let client = self.declarations.group(consumer);
-        Way::of(self.declarations, client, endpoint)
+        ProxyChoice::of(self.declarations, client, endpoint)
     }
 
     /// The groups that targets need for [`Symbol::Beside`], where the hosts of a client have different ones.
-    pub(crate) fn stand_ins(&self) -> StandIns {
+    pub(crate) fn fallback_proxies(&self) -> FallbackProxies {
         let mut stand_ins = BTreeMap::new();
         for declaration in self.declarations.values() {
             for need in &declaration.needs {
                 let (client, endpoint) = (declaration.group(&need.group), &need.endpoint);
-                let way = Way::of(self.declarations, client, endpoint);
-                let Some([named, _, ..]) = way.as_ref().map(Way::entrances) else {
+                let connection_path = ProxyChoice::of(self.declarations, client, endpoint);
+                let Some([named, _, ..]) = connection_path.as_ref().map(ProxyChoice::entry_points)
+                else {
                     continue;
                 };
-                let all = entrances(self.declarations, endpoint).into_iter();
-                let others = all.filter(|other| other.can_stand_in_for(named));
+                let all = entry_points(self.declarations, endpoint).into_iter();
+                let others = all.filter(|other| other.is_interchangeable_with(named));
                 let port = port_for(
                     self.declarations,
                     endpoint,
                     named,
-                    self.is_plain(&need.group),
+                    self.is_plaintext_only(&need.group),
                 );
                 stand_ins.insert(
                     (named.group.name.clone(), port.to_string()),
@@ -299,19 +316,19 @@ impl<'a> Lowering<'a> {
                 );
             }
         }
-        StandIns(stand_ins)
+        FallbackProxies(stand_ins)
     }
 
     /// [`Lowering::reached`] as `address:port`.
     pub fn addresses(&self, consumer: &Name, endpoint: &EndpointRef) -> Vec<String> {
         match self.reached(consumer, endpoint) {
             None => Vec::new(),
-            Some(Reached::Beside { group, port }) => {
+            Some(ResolvedEndpoint::Colocated { group, port }) => {
                 vec![Symbol::Beside(group.clone(), port.clone()).token()]
             }
-            Some(Reached::Members(peers)) => peers.iter().map(Peer::to_string).collect(),
-            Some(Reached::Role { address, port }) => vec![format!("{address}:{port}")],
-            Some(Reached::Outside(remote)) => vec![remote.to_string()],
+            Some(ResolvedEndpoint::Members(peers)) => peers.iter().map(Peer::to_string).collect(),
+            Some(ResolvedEndpoint::Role { address, port }) => vec![format!("{address}:{port}")],
+            Some(ResolvedEndpoint::External(remote)) => vec![remote.to_string()],
         }
     }
 
@@ -319,7 +336,7 @@ impl<'a> Lowering<'a> {
     /// checked in another way.
     pub fn readiness(&self, group: &Name, port: &str) -> Option<&'a str> {
         let ready = self.declarations.group(group)?.ready.as_ref()?;
-        match &ready.asks {
+        match &ready.check {
             Ask::Http(path) => (ready.port == port).then_some(path),
             Ask::Tcp => None,
         }
@@ -346,7 +363,7 @@ pub(crate) enum Entry<'a> {
     /// The member that currently holds a role of a group; the platform routes clients to it.
     Role { group: &'a Name, role: Role },
     /// An address outside the cluster.
-    Outside(&'a Remote),
+    External(&'a ExternalServer),
 }
 
 /// Finds the first entry point for clients of an endpoint: the endpoint's own group, or the component in front of it. If a
@@ -355,7 +372,7 @@ pub(crate) fn resolve<'a>(
     declarations: &'a Declarations,
     endpoint: &EndpointRef,
 ) -> Option<Entry<'a>> {
-    if let Some(first) = entrances(declarations, endpoint).first() {
+    if let Some(first) = entry_points(declarations, endpoint).first() {
         let (group, port) = (&first.group.name, first.port);
         return Some(Entry::Group { group, port });
     }
@@ -363,12 +380,15 @@ pub(crate) fn resolve<'a>(
         .get(&endpoint.component)?
         .endpoint(&endpoint.endpoint)?;
     match &found.served {
-        Served::Outside(remote) => Some(Entry::Outside(remote)),
-        Served::ByGroup { group, port } => {
+        ServedBy::External(remote) => Some(Entry::External(remote)),
+        ServedBy::ByGroup { group, port } => {
             let role = Role {
                 name: found.name.clone(),
                 port: port.clone(),
-                held: found.held.clone().filter(|_| found.reach == Reach::Role)?,
+                holder: found
+                    .role_holder
+                    .clone()
+                    .filter(|_| found.reach == Reach::Role)?,
             };
             Some(Entry::Role { group, role })
         }
@@ -379,10 +399,10 @@ pub(crate) fn resolve<'a>(
 pub(super) fn port_for<'a>(
     declarations: &'a Declarations,
     endpoint: &EndpointRef,
-    entrance: &Entrance<'a>,
+    entrance: &EntryPoint<'a>,
     is_plain: bool,
 ) -> &'a PortName {
     let found = declarations[&endpoint.component].endpoint(&endpoint.endpoint);
-    let plain = found.and_then(|found| found.plain_port.as_ref());
+    let plain = found.and_then(|found| found.plaintext_port.as_ref());
     plain.filter(|_| is_plain).unwrap_or(entrance.port)
 }

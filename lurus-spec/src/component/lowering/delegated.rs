@@ -1,7 +1,7 @@
 //! What a platform that places members does for applications and edges.
 
 use crate::component::Lowering;
-use crate::component::monitoring::Observed;
+use crate::component::monitoring::ObserverTarget;
 use crate::literal::Name;
 use crate::plan::{Delegated, Role, RoleHolder};
 
@@ -11,7 +11,7 @@ impl Lowering<'_> {
         let certificates = |is_left: bool| {
             let edges = self.http.iter();
             edges
-                .filter(|(name, _)| self.site.left_to_platform(name).is_some() == is_left)
+                .filter(|(name, _)| self.site.platform_provided(name).is_some() == is_left)
                 .flat_map(|(_, http)| &http.acme)
                 .flat_map(|acme| acme.certificates.clone())
                 .collect()
@@ -22,21 +22,28 @@ impl Lowering<'_> {
                 .cloned()
                 .collect(),
             certificates: certificates(true),
-            kept_certificates: certificates(false),
+            retained_certificates: certificates(false),
         }
     }
 
     /// Whether the platform runs the instances of an application without names. A described proxy or registry needs to tell them apart.
     pub(crate) fn is_interchangeable(&self, group: &Name) -> bool {
-        let is_stateless = self.http.get(group).is_some_and(|own| own.is_stateless);
+        let is_stateless = self
+            .http
+            .get(group)
+            .is_some_and(|declaration| declaration.is_stateless);
         if !self.platform.moves_members() || !is_stateless || self.pinned.contains(group) {
             return false;
         }
         // A single worker may be a scheduler, of which two must never run.
         let is_lone_worker = matches!(self.members(group), [only] if only.ports.is_empty());
         let scrapes = |caller: &Name| {
-            let mut observers = self.declarations().flat_map(|(_, own)| &own.observers);
-            observers.any(|own| own.group == *caller && own.sees == Observed::Metrics)
+            let mut observers = self
+                .declarations()
+                .flat_map(|(_, declaration)| &declaration.observers);
+            observers.any(|declaration| {
+                declaration.group == *caller && declaration.scope == ObserverTarget::Metrics
+            })
         };
         let mut arriving = self.flows.iter().filter(|flow| flow.to == *group);
         !is_lone_worker
@@ -56,14 +63,16 @@ impl Lowering<'_> {
     }
 
     fn is_application(&self, group: &Name) -> bool {
-        self.http.get(group).is_some_and(|own| own.is_application)
+        self.http
+            .get(group)
+            .is_some_and(|declaration| declaration.is_application)
     }
 
     fn name_of_all(&self, group: &Name, role: &'static str) -> Option<String> {
         let role = Role {
             name: role.into(),
             port: role.into(),
-            held: RoleHolder::All,
+            holder: RoleHolder::All,
         };
         self.platform
             .role_address(self.site.identity(), group, &role)

@@ -5,7 +5,7 @@
 //! endpoint behind it.
 
 use super::{Entry, resolve};
-use crate::component::{Declarations, Edge, EndpointRef, HandedOn, Lowering, ServedName};
+use crate::component::{Declarations, Edge, EndpointRef, ForwardedRoute, Lowering, ServedName};
 use crate::literal::Name;
 use crate::plan::{self, Destination, Route};
 use crate::report::Origin;
@@ -26,10 +26,10 @@ impl Lowering<'_> {
         let options = declaration.map(|declaration| &declaration.edge_options);
         let served = |name: &ServedName| plan::ServedName {
             name: name.name.clone(),
-            below: declaration.is_some_and(|own| own.edge_below.contains(&name.name)),
+            below: declaration.is_some_and(|item| item.edge_below.contains(&name.name)),
             certificate: name.certificate.clone(),
             routes: self.routes(name, absent),
-            redirect: options.and_then(|own| own.redirects.get(&name.name).cloned()),
+            redirect: options.and_then(|item| item.redirects.get(&name.name).cloned()),
             origin: name.origin.clone(),
         };
         plan::Edge {
@@ -41,36 +41,36 @@ impl Lowering<'_> {
             tries: edge.tries,
             drain: edge.drain,
             hsts: edge.hsts,
-            access: options.map_or_default(|own| own.access.clone()),
+            access: options.map_or_default(|item| item.access.clone()),
             origin: origin.clone(),
         }
     }
 
     fn routes(&self, name: &ServedName, absent: &Declarations) -> Vec<Route> {
-        let ways: Vec<Way<'_>> = name.routes.iter().map(Way::of).collect();
+        let edge_routes: Vec<PrefixRoute<'_>> = name.routes.iter().map(PrefixRoute::of).collect();
         let is_sticky = |to: &EndpointRef| {
             let mut all = absent.values();
             all.any(|declaration| declaration.edge_options.sticky.contains(to))
         };
-        let routes = stepped(ways, absent).into_iter().map(|way| Route {
-            to: match way.to {
+        let routes = stepped(edge_routes, absent).into_iter().map(|route| Route {
+            to: match route.to {
                 Some(endpoint) => match resolve(self.declarations, endpoint) {
                     Some(Entry::Group { group, port }) => Destination::Group {
                         group: group.clone(),
                         port: port.clone(),
                     },
-                    Some(Entry::Outside(remote)) => Destination::Outside(remote.clone()),
+                    Some(Entry::External(remote)) => Destination::External(remote.clone()),
                     // Any member can serve users, so a route cannot lead to a role.
                     Some(Entry::Role { .. }) | None => {
-                        Destination::Nobody(endpoint.component.clone())
+                        Destination::Unrouted(endpoint.component.clone())
                     }
                 },
-                None => Destination::Nobody(way.said.to.component.clone()),
+                None => Destination::Unrouted(route.source_route.to.component.clone()),
             },
-            sticky: way.to.is_some_and(is_sticky),
-            path: way.path.to_owned(),
-            patience: way.said.patience.value,
-            origin: way.said.origin.clone(),
+            sticky: route.to.is_some_and(is_sticky),
+            path: route.path.to_owned(),
+            idle_timeout: route.source_route.idle_timeout.value,
+            origin: route.source_route.origin.clone(),
         });
         routes.collect()
     }
@@ -78,70 +78,70 @@ impl Lowering<'_> {
 
 /// Requests whose path has this prefix, and where they go.
 #[derive(Clone, Copy, Debug)]
-struct Way<'a> {
+struct PrefixRoute<'a> {
     path: &'a str,
     /// `None` if the component that should forward these requests has no route for them.
     to: Option<&'a EndpointRef>,
     /// The route at the edge that it comes from.
-    said: &'a HandedOn,
+    source_route: &'a ForwardedRoute,
 }
 
-impl<'a> Way<'a> {
-    fn of(said: &'a HandedOn) -> Self {
+impl<'a> PrefixRoute<'a> {
+    fn of(source_route: &'a ForwardedRoute) -> Self {
         Self {
-            path: &said.path,
-            to: Some(&said.to),
-            said,
+            path: &source_route.path,
+            to: Some(&source_route.to),
+            source_route,
         }
     }
 }
 
 /// Replaces routes to forwarding components that are absent with routes to the endpoints behind them. The longest
 /// matching path still wins, and each request still reaches the same endpoint.
-fn stepped<'a>(mut ways: Vec<Way<'a>>, absent: &'a Declarations) -> Vec<Way<'a>> {
-    let handing = |way: &Way<'a>| -> Option<&'a [HandedOn]> {
-        let to = way.to?;
+fn stepped<'a>(mut ways: Vec<PrefixRoute<'a>>, absent: &'a Declarations) -> Vec<PrefixRoute<'a>> {
+    let handing = |route: &PrefixRoute<'a>| -> Option<&'a [ForwardedRoute]> {
+        let to = route.to?;
         let endpoint = absent.get(&to.component)?.endpoint(&to.endpoint)?;
         (!endpoint.hands_on.is_empty()).then_some(endpoint.hands_on.as_slice())
     };
     // The checks reject needs that form a circle, so each round comes closer to the end.
-    while let Some(place) = ways.iter().position(|way| handing(way).is_some()) {
-        let way = ways.remove(place);
-        let further = handing(&way).unwrap_or_default();
+    while let Some(place) = ways.iter().position(|route| handing(route).is_some()) {
+        let route = ways.remove(place);
+        let further = handing(&route).unwrap_or_default();
         // Requests that another route of the name matches first never arrive here.
         let taken = |path: &str| {
             ways.iter()
-                .any(|other| other.path.len() > way.path.len() && path.starts_with(other.path))
+                .any(|other| other.path.len() > route.path.len() && path.starts_with(other.path))
         };
         let whole = further
             .iter()
-            .filter(|next| way.path.starts_with(&next.path))
+            .filter(|next| route.path.starts_with(&next.path))
             .max_by_key(|next| next.path.len());
         let parts = further.iter().filter(|next| {
-            next.path.len() > way.path.len()
-                && next.path.starts_with(way.path)
+            next.path.len() > route.path.len()
+                && next.path.starts_with(route.path)
                 && !taken(&next.path)
         });
-        let mut replaced = vec![Way {
+        let mut replaced = vec![PrefixRoute {
             to: whole.map(|next| &next.to),
-            ..way
+            ..route
         }];
-        replaced.extend(parts.map(|next| Way {
+        replaced.extend(parts.map(|next| PrefixRoute {
             path: &next.path,
             to: Some(&next.to),
-            said: way.said,
+            source_route: route.source_route,
         }));
         ways.splice(place..place, replaced);
     }
-    let answered = |way: &&Way<'a>| way.to.is_some();
-    let falls = |way: &&Way<'a>| {
+    let answered = |route: &&PrefixRoute<'a>| route.to.is_some();
+    let falls = |route: &&PrefixRoute<'a>| {
         let mut others = ways.iter().filter(answered);
         // Without this route, a shorter one would match its requests.
-        others.all(|other| !way.path.starts_with(other.path))
-            && ways.iter().any(|way| way.to.is_some())
+        others.all(|other| !route.path.starts_with(other.path))
+            && ways.iter().any(|route| route.to.is_some())
     };
     ways.iter()
-        .filter(|way| answered(way) || !falls(way))
+        .filter(|route| answered(route) || !falls(route))
         .copied()
         .collect()
 }

@@ -4,11 +4,13 @@ use std::collections::BTreeSet;
 
 use super::address::port_for;
 use super::{Entry, resolve};
-use crate::component::monitoring::Observed;
-use crate::component::{Call, Declarations, Group, Lowering, Speaks, Way, entrances};
+use crate::component::monitoring::ObserverTarget;
+use crate::component::{
+    Declarations, Group, Lowering, OutboundConnection, ProxyChoice, Speaks, entry_points,
+};
 use crate::literal::{Cidr, Name};
 use crate::model::HostRef;
-use crate::plan::{Egress, EgressNetwork, Flow, Outside, PortName, sorted};
+use crate::plan::{Egress, EgressNetwork, ExternalClients, Flow, PortName, sorted};
 
 impl Lowering<'_> {
     /// All flows, sorted.
@@ -22,28 +24,28 @@ impl Lowering<'_> {
         let needs = all().flat_map(|declaration| &declaration.needs);
         let needs = needs.map(|need| (&need.group, &need.endpoint));
         let observers = all().flat_map(|declaration| &declaration.observers);
-        let seen = observers.filter_map(|observer| match &observer.sees {
-            Observed::Endpoint(endpoint) => Some((&observer.group, endpoint)),
-            Observed::Metrics | Observed::Readiness => None,
+        let seen = observers.filter_map(|observer| match &observer.scope {
+            ObserverTarget::Endpoint(endpoint) => Some((&observer.group, endpoint)),
+            ObserverTarget::Metrics | ObserverTarget::Readiness => None,
         });
         let connected = needs.chain(seen).filter_map(|(from, endpoint)| {
             match resolve(self.declarations, endpoint)? {
                 Entry::Group { .. } | Entry::Role { .. } => None,
-                Entry::Outside(remote) => Some(Egress {
+                Entry::External(remote) => Some(Egress {
                     from: from.clone(),
                     to: remote.clone(),
                 }),
             }
         });
         let calls = all().flat_map(|declaration| &declaration.calls);
-        sorted(connected.chain(calls.filter_map(Call::egress)))
+        sorted(connected.chain(calls.filter_map(OutboundConnection::egress)))
     }
 
     /// Connections from groups to networks outside the cluster, sorted.
     pub(crate) fn egress_networks(&self) -> Vec<EgressNetwork> {
         let all = self.declarations.values();
         let calls = all.flat_map(|declaration| &declaration.calls);
-        sorted(calls.filter_map(Call::egress_network))
+        sorted(calls.filter_map(OutboundConnection::egress_network))
     }
 
     /// The networks from which clients connect to a port of a group, sorted. An access list must allow them.
@@ -65,10 +67,10 @@ impl Lowering<'_> {
     pub(crate) fn outside_sources(&self, group: &Name, port: &str) -> Vec<Cidr> {
         let all = self.declarations.values();
         let ingress = all.flat_map(|declaration| &declaration.ingress);
-        let own = ingress.filter(|opening| &opening.group == group && opening.port == port);
-        sorted(own.filter_map(|opening| match &opening.from {
-            Outside::Network(network) => Some(*network),
-            Outside::Anyone => None,
+        let openings = ingress.filter(|opening| &opening.group == group && opening.port == port);
+        sorted(openings.filter_map(|opening| match &opening.from {
+            ExternalClients::Network(network) => Some(*network),
+            ExternalClients::Anyone => None,
         }))
     }
 
@@ -113,9 +115,9 @@ pub(crate) fn flows_of(declarations: &Declarations) -> Vec<Flow> {
             .iter()
             .filter(|need| by_a_host(&need.group))
         {
-            if let Some(entrance) = entrances(declarations, &need.endpoint).first()
+            if let Some(entrance) = entry_points(declarations, &need.endpoint).first()
                 && let group = &entrance.group.name
-                && declaration.floating.iter().any(|own| own.group == *group)
+                && declaration.floating.iter().any(|item| item.group == *group)
             {
                 let port = port_for(declarations, &need.endpoint, entrance, true);
                 flows.extend([Flow::new(group, group, port)]);
@@ -125,11 +127,16 @@ pub(crate) fn flows_of(declarations: &Declarations) -> Vec<Flow> {
         let needs = declaration.needs.iter();
         for need in needs.filter(|need| !by_a_host(&need.group)) {
             let is_plain = declaration.speaks == Speaks::Plain;
-            let way = Way::of(declarations, declaration.group(&need.group), &need.endpoint);
+            let connection_path =
+                ProxyChoice::of(declarations, declaration.group(&need.group), &need.endpoint);
             // The first entrance stays open in any case. Load balancers use it, and so do clients that have not restarted yet
             // when a rollout gives their hosts a proxy of their own.
-            let all = entrances(declarations, &need.endpoint);
-            for entrance in way.iter().flat_map(Way::entrances).chain(all.first()) {
+            let all = entry_points(declarations, &need.endpoint);
+            for entrance in connection_path
+                .iter()
+                .flat_map(ProxyChoice::entry_points)
+                .chain(all.first())
+            {
                 let port = port_for(declarations, &need.endpoint, entrance, is_plain);
                 flows.insert(Flow::new(&need.group, &entrance.group.name, port));
             }
@@ -141,22 +148,22 @@ pub(crate) fn flows_of(declarations: &Declarations) -> Vec<Flow> {
     }
     for declaration in declarations.values() {
         for metrics in &declaration.metrics {
-            let asked = metrics.asks.iter();
+            let asked = metrics.probe_target.iter();
             flows.extend(asked.map(|asked| Flow::new(&metrics.group, &asked.group, &asked.port)));
         }
         for observer in &declaration.observers {
-            let seen = observed(declarations, &observer.sees).into_iter();
-            let beside = observer.sees == Observed::Readiness;
-            let own = hosts_of(declarations, &observer.group);
-            let near = |to: &Name| !own.is_disjoint(&hosts_of(declarations, to));
-            let seen = seen.filter(|(to, _)| !beside || near(to));
+            let seen = observed(declarations, &observer.scope).into_iter();
+            let same_host_only = observer.scope == ObserverTarget::Readiness;
+            let item = hosts_of(declarations, &observer.group);
+            let near = |to: &Name| !item.is_disjoint(&hosts_of(declarations, to));
+            let seen = seen.filter(|(to, _)| !same_host_only || near(to));
             flows.extend(seen.map(|(to, port)| Flow {
-                beside,
+                same_host_only,
                 ..Flow::new(&observer.group, to, port)
             }));
         }
     }
-    let groups = declarations.values().flat_map(|own| &own.groups);
+    let groups = declarations.values().flat_map(|item| &item.groups);
     for (group, twins) in
         groups.flat_map(|group| group.twin_ports.iter().map(move |twins| (group, twins)))
     {
@@ -181,20 +188,23 @@ fn hosts_of(declarations: &Declarations, group: &Name) -> BTreeSet<HostRef> {
 }
 
 /// The groups and ports that an observer connects to.
-fn observed<'a>(declarations: &'a Declarations, sees: &Observed) -> Vec<(&'a Name, &'a PortName)> {
+fn observed<'a>(
+    declarations: &'a Declarations,
+    sees: &ObserverTarget,
+) -> Vec<(&'a Name, &'a PortName)> {
     let all = declarations.values();
     match sees {
-        Observed::Metrics => all
+        ObserverTarget::Metrics => all
             .flat_map(|other| &other.metrics)
             .map(|metrics| (&metrics.group, &metrics.port))
             .collect(),
-        Observed::Readiness => all
+        ObserverTarget::Readiness => all
             .flat_map(|other| &other.groups)
             .filter_map(|group| Some((&group.name, &group.ready.as_ref()?.port)))
             .collect(),
-        Observed::Endpoint(endpoint) => match resolve(declarations, endpoint) {
+        ObserverTarget::Endpoint(endpoint) => match resolve(declarations, endpoint) {
             Some(Entry::Group { group, port }) => vec![(group, port)],
-            Some(Entry::Role { .. } | Entry::Outside(_)) | None => Vec::new(),
+            Some(Entry::Role { .. } | Entry::External(_)) | None => Vec::new(),
         },
     }
 }

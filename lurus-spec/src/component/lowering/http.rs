@@ -64,7 +64,7 @@ impl Lowering<'_> {
                 acme: proxy.acme.clone(),
                 denied: self.denied_paths(site),
                 assets: assets.map(|route| route.origin.clone()).collect(),
-                own_settings: site.own_settings.clone(),
+                proxy_only_settings: site.proxy_only_settings.clone(),
             };
             (name.clone(), details)
         });

@@ -2,24 +2,26 @@
 
 use crate::component::{Endpoint, EndpointRef, Lowering, Speaks, Transport};
 use crate::literal::Name;
-use crate::plan::{Cost, Serves, Tls, sorted};
+use crate::plan::{Cost, ServerCertificate, Tls, sorted};
 
 impl Lowering<'_> {
     /// How the members of a group protect their traffic to an endpoint.
     pub(crate) fn transport(&self, consumer: &Name, endpoint: &EndpointRef) -> Transport {
         let passed = self.endpoint(endpoint).and_then(Endpoint::passes_on);
         match self.endpoint(passed.unwrap_or(endpoint)) {
-            Some(found) if !(found.transport.is_of_cluster() && self.is_plain(consumer)) => {
+            Some(found)
+                if !(found.transport.is_of_cluster() && self.is_plaintext_only(consumer)) =>
+            {
                 found.transport.clone()
             }
-            Some(_) | None => Transport::Plain,
+            Some(_) | None => Transport::Plaintext,
         }
     }
 
     /// Whether only TLS is spoken at a port of a group.
     pub(crate) fn is_tls(&self, group: &Name, port: &str) -> bool {
         let group = self.declarations.group(group);
-        group.is_some_and(|group| group.tls_ports.iter().any(|own| own == port))
+        group.is_some_and(|group| group.tls_ports.iter().any(|candidate| candidate == port))
     }
 
     /// The files of a group that asks the members of all components, with the cost of a new CA. It has them one step before
@@ -43,12 +45,12 @@ impl Lowering<'_> {
             .declarations
             .values()
             .flat_map(|other| &other.endpoints);
-        let balanced = balanced.filter_map(|own| Some((own.group()?.0, own.passes_on()?)));
+        let balanced = balanced.filter_map(|item| Some((item.group()?.0, item.passes_on()?)));
         let fronts = fronts.chain(balanced).filter(|(_, endpoint)| {
             let served = self.endpoint(endpoint).and_then(Endpoint::group);
             served.is_some_and(|(served, _)| served == group)
         });
-        let serves = Serves {
+        let serves = ServerCertificate {
             renewal,
             fronts: sorted(fronts.map(|(front, _)| front.clone())),
             names: Vec::new(),
@@ -72,8 +74,8 @@ impl Lowering<'_> {
     }
 
     /// Whether the programs of a group cannot speak TLS.
-    pub(super) fn is_plain(&self, group: &Name) -> bool {
+    pub(super) fn is_plaintext_only(&self, group: &Name) -> bool {
         let owner = self.declarations.owner_of_group(group);
-        owner.is_some_and(|(_, own)| own.speaks == Speaks::Plain)
+        owner.is_some_and(|(_, declaration)| declaration.speaks == Speaks::Plain)
     }
 }

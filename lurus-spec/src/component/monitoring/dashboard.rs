@@ -31,7 +31,7 @@ pub struct Panel {
 
 /// A query of a dashboard that the team built in the dashboard program itself.
 #[derive(Clone, Debug)]
-pub struct DrawnQuery {
+pub struct CustomQuery {
     /// The panel that it belongs to, as shown in findings: `panel "Orders" of orders`.
     pub what: String,
     /// The PromQL expression. It has dashboard variables only inside strings.

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::component::{Group, Site, place_beside};
+use crate::component::{Group, Site, place_sidecars};
 use crate::literal::{Name, Port, Size};
 use crate::model::{HostRef, Meta, Setting};
 use crate::plan::Resources;
@@ -36,7 +36,7 @@ pub fn exporters(
         image: Some(image),
         ..Group::new(
             group.clone(),
-            place_beside(meta, site, group, hosts, MEMORY, &ports),
+            place_sidecars(meta, site, group, hosts, MEMORY, &ports),
         )
     }
 }

@@ -3,19 +3,19 @@
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::component::monitoring::{Catalogue, Metrics, WrittenKind, WrittenRule};
+use crate::component::monitoring::{CustomRule, CustomRuleKind, MetricCatalog, Metrics};
 use crate::component::{Declaration, Declarations, Site, View};
 use crate::literal::Name;
-use crate::promql::{Compare, Query, Selector, read};
+use crate::promql::{MatchOp, Query, Selector, read};
 
 /// Jobs by name, the series that every target has, and the series that rules record.
-pub(crate) struct Known<'v> {
+pub(crate) struct KnownSeries<'v> {
     pub(crate) jobs: BTreeMap<&'v str, &'v Metrics>,
-    pub(crate) every: Catalogue,
+    pub(crate) every: MetricCatalog,
     pub(crate) recorded: BTreeSet<&'v str>,
 }
 
-impl<'v> Known<'v> {
+impl<'v> KnownSeries<'v> {
     pub(crate) fn of(declared: impl Iterator<Item = &'v Declaration>) -> Self {
         let mut jobs: BTreeMap<&str, &Metrics> = BTreeMap::new();
         let mut recorded: BTreeSet<&str> = BTreeSet::new();
@@ -26,13 +26,13 @@ impl<'v> Known<'v> {
             let recordings = declaration.rule_groups.iter();
             let recordings = recordings.flat_map(|group| &group.recordings);
             recorded.extend(recordings.map(|recording| recording.record.as_str()));
-            let rules = declaration.written();
-            let by_team = rules.filter(|rule| rule.kind == WrittenKind::Recording);
+            let rules = declaration.custom_rules();
+            let by_team = rules.filter(|rule| rule.kind == CustomRuleKind::Recording);
             recorded.extend(by_team.map(|rule| rule.name.value.as_str()));
         }
         Self {
             jobs,
-            every: Catalogue::OF_EVERY_TARGET,
+            every: MetricCatalog::OF_EVERY_TARGET,
             recorded,
         }
     }
@@ -44,7 +44,7 @@ impl<'v> Known<'v> {
         named.is_none_or(|named| named.iter().any(is_job))
             && selector
                 .series()
-                .is_none_or(|series| self.exports(series, &self.meant(selector)))
+                .is_none_or(|series| self.exports(series, &self.matching_jobs(selector)))
     }
 
     /// True when one of these jobs exports a series, a rule records it, or the collector adds it for every target.
@@ -52,11 +52,11 @@ impl<'v> Known<'v> {
         let mut jobs = jobs.iter();
         self.recorded.contains(series)
             || self.every.family(series).is_some()
-            || jobs.any(|metrics| metrics.catalogue.family(series).is_some())
+            || jobs.any(|metrics| metrics.catalog.family(series).is_some())
     }
 
     /// The jobs that a selector covers: those that it names, or all.
-    pub(crate) fn meant(&self, selector: &Selector) -> Vec<&'v Metrics> {
+    pub(crate) fn matching_jobs(&self, selector: &Selector) -> Vec<&'v Metrics> {
         match jobs_of(selector) {
             Some(named) => named
                 .into_iter()
@@ -70,13 +70,13 @@ impl<'v> Known<'v> {
 /// The rules in the team's files that match nothing on a target, because the component that exports the series is left
 /// out there. Each comes with the byte position of the selector in its expression. Empty when the view is of the whole
 /// cluster.
-pub(crate) fn silent<'v>(
+pub(crate) fn unmatched_rules<'v>(
     site: &Site<'_>,
     declarations: &'v Declarations,
-) -> Vec<(&'v WrittenRule, usize)> {
+) -> Vec<(&'v CustomRule, usize)> {
     let declared = || declarations.values().map(|declaration| &**declaration);
-    let mut rules: Vec<(&WrittenRule, Query)> = declared()
-        .flat_map(Declaration::written)
+    let mut rules: Vec<(&CustomRule, Query)> = declared()
+        .flat_map(Declaration::custom_rules)
         .filter_map(|rule| Some((rule, read(&rule.expression.text).ok()?)))
         .collect();
     let mut silent = Vec::new();
@@ -84,8 +84,8 @@ pub(crate) fn silent<'v>(
         return silent;
     };
     let whole = LazyCell::new(|| View::new(platform.cluster));
-    let all = LazyCell::new(|| Known::of(whole.declarations()));
-    let mut known = Known::of(declared());
+    let all = LazyCell::new(|| KnownSeries::of(whole.declarations()));
+    let mut known = KnownSeries::of(declared());
     loop {
         let found = rules.iter().enumerate().find_map(|(index, (_, query))| {
             let mut selectors = query.selectors.iter();
@@ -99,8 +99,8 @@ pub(crate) fn silent<'v>(
         silent.push((rule, at));
         // The rule is gone on this target, and so is the series that it records.
         let name = rule.name.value.as_str();
-        let records = |rule: &WrittenRule| {
-            rule.kind == WrittenKind::Recording && rule.name.value.as_str() == name
+        let records = |rule: &CustomRule| {
+            rule.kind == CustomRuleKind::Recording && rule.name.value.as_str() == name
         };
         if records(rule) && !rules.iter().any(|(other, _)| records(other)) {
             known.recorded.remove(name);
@@ -114,9 +114,9 @@ pub(crate) fn jobs_of(selector: &Selector) -> Option<Vec<(&str, usize)>> {
     let matcher = matchers.find(|matcher| matcher.label == "job")?;
     match matcher.compares {
         // A variable of a dashboard: its value is chosen in the browser.
-        Compare::Equal if matcher.value.starts_with(['$', '[']) => None,
-        Compare::Equal => Some(vec![(&matcher.value, matcher.value_at)]),
-        Compare::Matches => {
+        MatchOp::Equal if matcher.value.starts_with(['$', '[']) => None,
+        MatchOp::Equal => Some(vec![(&matcher.value, matcher.value_at)]),
+        MatchOp::Matches => {
             let mut at = matcher.value_at;
             let named = matcher.value.split('|').map(|name| {
                 let begins = at;
@@ -126,6 +126,6 @@ pub(crate) fn jobs_of(selector: &Selector) -> Option<Vec<(&str, usize)>> {
             });
             named.collect()
         }
-        Compare::Unequal | Compare::MatchesNot => None,
+        MatchOp::Unequal | MatchOp::MatchesNot => None,
     }
 }

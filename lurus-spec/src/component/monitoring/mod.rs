@@ -18,12 +18,14 @@ use crate::component::EndpointRef;
 use crate::literal::Name;
 use crate::plan::PortName;
 
-pub use dashboard::{Dashboard, DrawnQuery, Panel, PanelView, Unit};
+pub use dashboard::{CustomQuery, Dashboard, Panel, PanelView, Unit};
 pub(crate) use exporter::EXPORTED;
 pub use exporter::{exporter_resources, exporters};
-pub(crate) use known_series::{Known, jobs_of, silent};
-pub use rule_files::{Located, WrittenGroup, WrittenKind, WrittenRule, WrittenRules, WrittenText};
-pub use rules::{Alert, Proof, Recording, RuleGroup, Severity};
+pub(crate) use known_series::{KnownSeries, jobs_of, unmatched_rules};
+pub use rule_files::{
+    CustomRule, CustomRuleGroup, CustomRuleKind, CustomRules, Located, LocatedText,
+};
+pub use rules::{Alert, AlertTest, RecordingRule, RuleGroup, Severity};
 
 /// Members of a group publish metrics over HTTP, in the OpenMetrics text format.
 #[derive(Clone, Debug)]
@@ -41,17 +43,17 @@ pub struct Metrics {
     /// For an exporter that runs beside each member of another group and queries that member: the other group. The
     /// label `instance` then has the name of the queried member, or the exporter's own name for series about the
     /// exporter itself.
-    pub beside: Option<Name>,
+    pub sidecar_of: Option<Name>,
     /// For an exporter that gets its target with each request: the group to query, with one scrape per member. The
     /// exporter on the member's own host is used if there is one.
-    pub asks: Option<Asked>,
+    pub probe_target: Option<ProbeTarget>,
     /// The series that the exporter returns.
-    pub catalogue: Catalogue,
+    pub catalog: MetricCatalog,
 }
 
 /// The group that an exporter queries. The member's address is sent in the request parameter `target`.
 #[derive(Clone, Debug)]
-pub struct Asked {
+pub struct ProbeTarget {
     /// The group.
     pub group: Name,
     /// The port of the group.
@@ -68,16 +70,16 @@ pub struct Asked {
 /// knows. A histogram or a summary has one line; its `_bucket`, `_sum`, `_count`, `le` and `quantile` are implied. If
 /// an exporter builds names at run time, the line has their common prefix: `node_hwmon_*`.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub struct Catalogue {
+pub struct MetricCatalog {
     /// The exporter and its version, as shown in findings: `redis_exporter 1.88.0`.
     pub exporter: &'static str,
     /// The lines.
     pub lines: &'static str,
 }
 
-/// One family of series of a [`Catalogue`].
+/// One family of series of a [`MetricCatalog`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Family {
+pub struct MetricFamily {
     /// `counter`, `gauge`, `histogram`, `summary` or `untyped`.
     pub kind: &'static str,
     labels: &'static str,
@@ -96,9 +98,9 @@ impl Metrics {
         exporter: &'static str,
         lines: &'static str,
     ) -> Self {
-        let catalogue = Catalogue { exporter, lines };
+        let catalog = MetricCatalog { exporter, lines };
         assert!(
-            catalogue.names().is_sorted(),
+            catalog.names().is_sorted(),
             "the catalogue of {exporter} is not sorted by name"
         );
         Self {
@@ -107,14 +109,14 @@ impl Metrics {
             port: port.into(),
             path: "/metrics",
             parameters: Vec::new(),
-            beside: None,
-            asks: None,
-            catalogue,
+            sidecar_of: None,
+            probe_target: None,
+            catalog,
         }
     }
 }
 
-impl Catalogue {
+impl MetricCatalog {
     /// The series that a collector adds automatically for every target and every rule.
     pub(crate) const OF_EVERY_TARGET: Self = Self {
         exporter: "the collector",
@@ -122,7 +124,7 @@ impl Catalogue {
     };
 
     /// The family of a series, by the name of the series: `x_bucket` belongs to the histogram `x`.
-    pub fn family(&self, series: &str) -> Option<Family> {
+    pub fn family(&self, series: &str) -> Option<MetricFamily> {
         self.line(series)
             .or_else(|| {
                 ["_bucket", "_sum", "_count"].into_iter().find_map(|part| {
@@ -137,7 +139,7 @@ impl Catalogue {
     }
 
     /// Finds the line of a name by binary search, since the lines are sorted.
-    fn line(&self, name: &str) -> Option<Family> {
+    fn line(&self, name: &str) -> Option<MetricFamily> {
         let mut rest = self.lines;
         while !rest.is_empty() {
             let middle = rest.floor_char_boundary(rest.len() / 2);
@@ -151,7 +153,7 @@ impl Catalogue {
                 Ordering::Equal => {
                     let line = from.lines().next().unwrap_or_default();
                     let mut fields = line.split('\t').skip(1);
-                    return Some(Family {
+                    return Some(MetricFamily {
                         kind: fields.next().unwrap_or_default(),
                         labels: fields.next().unwrap_or_default(),
                     });
@@ -170,11 +172,11 @@ impl Catalogue {
     }
 }
 
-impl Family {
+impl MetricFamily {
     /// The labels that the series of every family have.
     pub(crate) const OF_EVERY: [&str; 3] = ["job", "instance", "host"];
 
-    /// The known labels of the family, without those of [`Family::OF_EVERY`].
+    /// The known labels of the family, without those of [`MetricFamily::OF_EVERY`].
     pub fn labels(&self) -> impl Iterator<Item = &'static str> + use<> {
         self.labels.split(',').filter(|label| !label.is_empty())
     }
@@ -191,7 +193,7 @@ impl Family {
     }
 }
 
-impl fmt::Debug for Catalogue {
+impl fmt::Debug for MetricCatalog {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_tuple("Catalogue").field(&self.exporter).finish()
     }
@@ -204,12 +206,12 @@ pub struct Observer {
     /// The group that opens the connections.
     pub group: Name,
     /// What it connects to.
-    pub sees: Observed,
+    pub scope: ObserverTarget,
 }
 
 /// What an [`Observer`] connects to.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Observed {
+pub enum ObserverTarget {
     /// Every port with metrics.
     Metrics,
     /// Every readiness port on the observer's own host.

@@ -18,21 +18,21 @@ use crate::yaml::{Node, map, seq};
 
 /// A parsed rule file.
 #[derive(Clone, Debug)]
-pub struct WrittenRules {
+pub struct CustomRules {
     /// The file's name without its extension: `team` for `spec/rules/team.yml`, `shop.alerts` for
     /// `spec/rules/shop/alerts.yml`. Empty if the file has an extension that is not read.
     pub stem: String,
     /// Its groups, in the order in which they were written.
-    pub groups: Vec<WrittenGroup>,
+    pub groups: Vec<CustomRuleGroup>,
     /// The mistakes in the form of the file. Invalid parts are left out of the groups.
-    pub mistakes: Vec<Diagnostic>,
+    pub errors: Vec<Diagnostic>,
     /// The parts that not every release of the server understands.
     pub features: Vec<Located<Feature>>,
 }
 
 /// Rules that are evaluated together, in order.
 #[derive(Clone, Debug)]
-pub struct WrittenGroup {
+pub struct CustomRuleGroup {
     /// Its name, unique in its file.
     pub name: Located<String>,
     /// Time between two evaluations, if it differs from the collector's.
@@ -43,33 +43,33 @@ pub struct WrittenGroup {
     /// The most results that one of its rules may have; 0 means no limit.
     pub limit: Option<u32>,
     /// Labels of the results of all its rules. Those of a rule take precedence.
-    pub labels: Vec<(Located<String>, WrittenText)>,
+    pub labels: Vec<(Located<String>, LocatedText)>,
     /// Its rules.
-    pub rules: Vec<WrittenRule>,
+    pub rules: Vec<CustomRule>,
 }
 
 /// An alerting rule or a recording rule.
 #[derive(Clone, Debug)]
-pub struct WrittenRule {
+pub struct CustomRule {
     /// Whether it is an alerting rule or a recording rule.
-    pub kind: WrittenKind,
+    pub kind: CustomRuleKind,
     /// The name of the alert or of the recorded series.
     pub name: Located<String>,
     /// The PromQL expression.
-    pub expression: WrittenText,
+    pub expression: LocatedText,
     /// How long the condition must hold before the alert fires.
     pub hold: Option<Located<Duration>>,
     /// How long the alert keeps firing after its condition has ended.
     pub keep_firing: Option<Duration>,
     /// Labels of each result.
-    pub labels: Vec<(Located<String>, WrittenText)>,
+    pub labels: Vec<(Located<String>, LocatedText)>,
     /// The annotations of an alert.
-    pub annotations: Vec<(Located<String>, WrittenText)>,
+    pub annotations: Vec<(Located<String>, LocatedText)>,
 }
 
 /// What a rule does with its results.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum WrittenKind {
+pub enum CustomRuleKind {
     /// Notifies operators.
     Alert,
     /// Records a series.
@@ -87,33 +87,33 @@ pub struct Located<T> {
 
 /// A text that knows the place of each of its parts.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct WrittenText {
+pub struct LocatedText {
     /// The text.
     pub text: String,
     /// Where it begins.
     pub origin: Origin,
     /// The place of each line, and of each other part that the file has in a separate position: a byte offset in the
     /// text, and its place.
-    places: Vec<(usize, Origin)>,
+    locations: Vec<(usize, Origin)>,
 }
 
-impl WrittenRules {
+impl CustomRules {
     /// Parses a file.
     pub fn read(file: &RuleFile) -> Self {
         read::read(file)
     }
 
     /// Every rule, with its group.
-    pub fn rules(&self) -> impl Iterator<Item = (&WrittenGroup, &WrittenRule)> {
+    pub fn rules(&self) -> impl Iterator<Item = (&CustomRuleGroup, &CustomRule)> {
         self.groups
             .iter()
             .flat_map(|group| group.rules.iter().map(move |rule| (group, rule)))
     }
 
     /// The file without the given rules; `None` if it has none of them.
-    pub(crate) fn without(&self, left_out: &[(&WrittenRule, usize)]) -> Option<Self> {
+    pub(crate) fn without(&self, left_out: &[(&CustomRule, usize)]) -> Option<Self> {
         // Every rule has a different place.
-        let is_left = |rule: &WrittenRule| {
+        let is_left = |rule: &CustomRule| {
             let mut left_out = left_out.iter();
             left_out.any(|(other, _)| other.name.origin == rule.name.origin)
         };
@@ -127,13 +127,16 @@ impl WrittenRules {
 
     /// The file in normalized form. The rules, labels and annotations are the same as in the original.
     pub fn printed(&self) -> Node {
-        map([("groups", seq(self.groups.iter().map(WrittenGroup::printed)))])
+        map([(
+            "groups",
+            seq(self.groups.iter().map(CustomRuleGroup::printed)),
+        )])
     }
 }
 
-impl WrittenGroup {
+impl CustomRuleGroup {
     /// The label of the results of a rule: its own, or that of the group.
-    pub fn label<'a>(&'a self, rule: &'a WrittenRule, name: &str) -> Option<&'a WrittenText> {
+    pub fn label<'a>(&'a self, rule: &'a CustomRule, name: &str) -> Option<&'a LocatedText> {
         let mut labels = rule.labels.iter().chain(&self.labels);
         let found = labels.find(|(key, _)| key.value == name);
         found.map(|(_, text)| text)
@@ -141,23 +144,23 @@ impl WrittenGroup {
 
     fn printed(&self) -> Node {
         map([("name", self.name.value.as_str())])
-            .with_some("interval", written(self.interval.as_ref()))
-            .with_some("query_offset", written(self.query_offset.as_ref()))
+            .with_some("interval", format_duration(self.interval.as_ref()))
+            .with_some("query_offset", format_duration(self.query_offset.as_ref()))
             .with_some("limit", self.limit.map(|limit| Node::Int(limit.into())))
             .with_filled("labels", texts(&self.labels))
-            .with("rules", seq(self.rules.iter().map(WrittenRule::printed)))
+            .with("rules", seq(self.rules.iter().map(CustomRule::printed)))
     }
 }
 
-impl WrittenRule {
+impl CustomRule {
     fn printed(&self) -> Node {
         let name = self.name.value.as_str();
         let kind = match self.kind {
-            WrittenKind::Alert => "alert",
-            WrittenKind::Recording => "record",
+            CustomRuleKind::Alert => "alert",
+            CustomRuleKind::Recording => "record",
         };
         map([(kind, name), ("expr", &self.expression.text)])
-            .with_some("for", written(self.hold.as_ref()))
+            .with_some("for", format_duration(self.hold.as_ref()))
             .with_some(
                 "keep_firing_for",
                 self.keep_firing.map(|time| time.to_string()),
@@ -172,7 +175,7 @@ impl WrittenRule {
     }
 }
 
-impl fmt::Display for WrittenKind {
+impl fmt::Display for CustomRuleKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Alert => "alert",
@@ -181,21 +184,21 @@ impl fmt::Display for WrittenKind {
     }
 }
 
-fn texts(texts: &[(Located<String>, WrittenText)]) -> Node {
+fn texts(texts: &[(Located<String>, LocatedText)]) -> Node {
     map(texts
         .iter()
         .map(|(key, text)| (key.value.clone(), text.text.as_str())))
 }
 
-fn written(time: Option<&Located<Duration>>) -> Option<String> {
+fn format_duration(time: Option<&Located<Duration>>) -> Option<String> {
     time.map(|time| time.value.to_string())
 }
 
-impl WrittenText {
+impl LocatedText {
     /// The place of the byte at offset `at`.
     pub fn place(&self, at: usize) -> Origin {
-        let next = self.places.partition_point(|(begin, _)| *begin <= at);
-        let Some((begin, origin)) = next.checked_sub(1).map(|index| &self.places[index]) else {
+        let next = self.locations.partition_point(|(begin, _)| *begin <= at);
+        let Some((begin, origin)) = next.checked_sub(1).map(|index| &self.locations[index]) else {
             return self.origin.clone();
         };
         let characters = self.text[*begin..at.min(self.text.len())].chars().count();

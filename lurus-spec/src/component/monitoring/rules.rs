@@ -16,7 +16,7 @@ pub struct RuleGroup {
     /// Unique in the cluster. Built-in components use the name of the job.
     pub name: Name,
     /// Series that are computed from others. Name aggregates `job:…`, because federation takes series with that prefix.
-    pub recordings: Vec<Recording>,
+    pub recordings: Vec<RecordingRule>,
     /// Alerts.
     pub alerts: Vec<Alert>,
     /// The procedure that helps with an alert, by the alert's name.
@@ -25,7 +25,7 @@ pub struct RuleGroup {
 
 /// A series that is computed from others.
 #[derive(Clone, Debug)]
-pub struct Recording {
+pub struct RecordingRule {
     /// Its name: `level:metric:operations`.
     pub record: String,
     /// Its expression, in PromQL.
@@ -50,7 +50,7 @@ pub struct Alert {
     /// What the problem means and what to do. It can use labels of the series, like the summary.
     pub action: String,
     /// Test cases: series for which the alert fires, and series for which it does not.
-    pub proofs: Vec<Proof>,
+    pub proofs: Vec<AlertTest>,
 }
 
 /// How quickly an operator must react.
@@ -67,7 +67,7 @@ pub enum Severity {
 
 /// A test case for an alert: given these series, does it fire?
 #[derive(Clone, Debug)]
-pub struct Proof {
+pub struct AlertTest {
     /// Series with one value per minute, in the notation of `promtool test rules`.
     pub series: Vec<(String, String)>,
     /// When the alert is evaluated, counted from the first value.
@@ -121,7 +121,7 @@ impl RuleGroup {
     /// Adds a recording rule.
     #[must_use]
     pub fn record(mut self, record: &str, expression: &str) -> Self {
-        self.recordings.push(Recording {
+        self.recordings.push(RecordingRule {
             record: record.to_owned(),
             expression: over(&self.name, expression),
         });
@@ -224,7 +224,7 @@ impl Alert {
     }
 
     fn proof(mut self, series: &[(&str, &str)], fires: Vec<Vec<(&'static str, String)>>) -> Self {
-        self.proofs.push(Proof {
+        self.proofs.push(AlertTest {
             series: series
                 .iter()
                 .map(|(series, values)| ((*series).to_owned(), (*values).to_owned()))

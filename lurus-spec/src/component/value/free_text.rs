@@ -8,12 +8,12 @@ use crate::report::Origin;
 
 /// The text of a variable, a file or another option. All of it is committed in `generated/`.
 pub(crate) struct FreeText {
-    pub(crate) place: TextPlace,
+    pub(crate) location: TextLocation,
     pub(crate) value: Value,
     pub(crate) origin: Origin,
 }
 
-pub(crate) enum TextPlace {
+pub(crate) enum TextLocation {
     Variable(EnvName),
     File(AbsPath),
     Option(&'static str),
@@ -21,17 +21,17 @@ pub(crate) enum TextPlace {
 
 impl FreeText {
     /// Stands for a part that a target fills in.
-    pub(crate) const HOLE: char = '\u{fffc}';
+    pub(crate) const PLACEHOLDER: char = '\u{fffc}';
 
-    pub(crate) fn new(place: TextPlace, value: impl Into<Value>, origin: &Origin) -> Self {
+    pub(crate) fn new(location: TextLocation, value: impl Into<Value>, origin: &Origin) -> Self {
         Self {
-            place,
+            location,
             value: value.into(),
             origin: origin.clone(),
         }
     }
 
-    /// What the author typed, with a [`Self::HOLE`] for everything else. Alternatives, as in `.if_tls(…)`, follow their hole.
+    /// What the author typed, with a [`Self::PLACEHOLDER`] for everything else. Alternatives, as in `.if_tls(…)`, follow their hole.
     pub(crate) fn text(&self) -> String {
         let mut all = String::new();
         for part in self.value.parts() {
@@ -39,7 +39,7 @@ impl FreeText {
                 all += text;
                 continue;
             }
-            all.push(Self::HOLE);
+            all.push(Self::PLACEHOLDER);
             for alternative in Value::new([part.clone()]).texts() {
                 all.extend([" ", alternative, " "]);
             }
@@ -49,14 +49,14 @@ impl FreeText {
 
     /// The name of the variable, if this is the value of one.
     pub(crate) fn variable(&self) -> Option<&str> {
-        match &self.place {
-            TextPlace::Variable(name) => Some(name.as_str()),
-            TextPlace::File(_) | TextPlace::Option(_) => None,
+        match &self.location {
+            TextLocation::Variable(name) => Some(name.as_str()),
+            TextLocation::File(_) | TextLocation::Option(_) => None,
         }
     }
 }
 
-impl fmt::Display for TextPlace {
+impl fmt::Display for TextLocation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Variable(name) => write!(f, "`{name}`"),

@@ -64,9 +64,9 @@ fn an_optional_value_connects_and_delays_no_start() {
         let env = |plan: &Plan| plan.workload(&checked("web")).map(|web| web.env.clone());
         assert_eq!(env(&needed), env(&optional), "{target}");
         let after = |plan: &Plan| {
-            let mut turns = plan.order.iter();
-            let web = turns.find(|turn| turn.component.as_str() == "web");
-            web.map(|turn| turn.after.len())
+            let mut start_steps = plan.order.iter();
+            let web = start_steps.find(|start_step| start_step.component.as_str() == "web");
+            web.map(|start_step| start_step.after.len())
         };
         assert!(after(&needed) >= Some(6), "{target}");
         assert_eq!(after(&optional), Some(0), "{target}");
@@ -83,7 +83,7 @@ fn an_optional_value_connects_and_delays_no_start() {
 }
 
 /// A cluster that claims to survive any host but for a cache, and an application that is told of the cache like this.
-fn told(values: impl FnOnce(EndpointRef, Value, Value) -> Vec<Value>) -> Vec<String> {
+fn findings(values: impl FnOnce(EndpointRef, Value, Value) -> Vec<Value>) -> Vec<String> {
     let cache = Redis::new("cache").on([NODES[0]]);
     let claim = Loss::of(1).hosts().except(&cache.reference());
     let mut cluster = cluster().survives(claim);
@@ -102,16 +102,19 @@ fn told(values: impl FnOnce(EndpointRef, Value, Value) -> Vec<Value>) -> Vec<Str
 #[test]
 fn every_value_that_leads_there_has_to_be_optional() {
     let none: [&str; 0] = [];
-    assert_eq!(told(|_, url, _| vec![url]), ["error L0204"]);
-    assert_eq!(told(|_, url, _| vec![url.optional()]), none);
+    assert_eq!(findings(|_, url, _| vec![url]), ["error L0204"]);
+    assert_eq!(findings(|_, url, _| vec![url.optional()]), none);
     // It lacks the password, but keeps the claim.
-    assert_eq!(told(|at, _, _| vec![at.optional()]), ["warning L1223"]);
+    assert_eq!(findings(|at, _, _| vec![at.optional()]), ["warning L1223"]);
     assert_eq!(
-        told(|at, url, _| vec![url.optional(), at.into()]),
+        findings(|at, url, _| vec![url.optional(), at.into()]),
         ["error L0204"]
     );
     // A password leads nowhere by itself.
-    assert_eq!(told(|at, _, password| vec![at.optional(), password]), none);
+    assert_eq!(
+        findings(|at, _, password| vec![at.optional(), password]),
+        none
+    );
 }
 
 #[test]

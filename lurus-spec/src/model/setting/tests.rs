@@ -55,7 +55,7 @@ impl Pages {
 }
 
 /// What the author set, a line for each setting.
-fn said(component: &impl Settings) -> Vec<String> {
+fn explicit_settings(component: &impl Settings) -> Vec<String> {
     let settings = component.settings().into_iter();
     settings
         .map(|set| format!("{} = {} ({:?})", set.option, set.value, set.cost))
@@ -75,7 +75,7 @@ fn settings_are_in_the_order_of_the_table() {
         .tenant("a")
         .port("11300");
     assert_eq!(
-        said(&cache),
+        explicit_settings(&cache),
         [
             "port = 11300 (Recreate)",
             "tenant = b (Reload)",
@@ -131,7 +131,7 @@ fn the_last_value_of_an_option_holds() {
         .on([NODE_1])
         .on([NODE_2]);
     assert_eq!(
-        said(&cache),
+        explicit_settings(&cache),
         ["port = 2 (Recreate)", "on = node-2 (Procedure)"]
     );
 }
@@ -159,7 +159,7 @@ fn a_component_may_require_another_and_replace_a_common_option() {
         .header("X-Frame-Options", "DENY")
         .memory("3GiB");
     assert_eq!(
-        said(&pages),
+        explicit_settings(&pages),
         [
             "cache = sessions (DataDanger)",
             "memory = 3GiB (Nothing)",

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use super::*;
 use crate::component::Cluster;
 use crate::fixture::{
-    APP, DATA, NODES, SIX, Web, cluster, cluster_of_six, inventory_with, on_one_engine, plan,
+    APP, DATA, NODES, SIX, Web, cluster, cluster_of_six, inventory_with, on_single_host, plan,
 };
 use crate::ip;
 use crate::model::{Certificate, ImageRef};
@@ -47,7 +47,7 @@ fn with_backups() -> Cluster {
     let patroni = "ghcr.io/lurus/patroni:4.1.3-pg16-from15-backrest2.60.1";
     let citus = "ghcr.io/lurus/citus:4.1.6-citus12.1-backrest2.60.1";
     let images = inventory_with(&[("patroni", patroni), ("citus", citus)]);
-    on_one_engine(Cluster::new("test", images).network(DATA))
+    on_single_host(Cluster::new("test", images).network(DATA))
         .trusts(APP)
         .trusts(DATA)
 }
@@ -165,7 +165,7 @@ fn clusters() -> [Cluster; 6] {
 }
 
 /// The same data with one condition turned round, for each that it has.
-fn turned(data: &Value) -> Vec<Value> {
+fn with_flipped_conditions(data: &Value) -> Vec<Value> {
     fn places(value: &Value, at: &str, found: &mut Vec<String>) {
         match value {
             Value::Bool(_) => found.push(at.to_owned()),
@@ -199,20 +199,23 @@ fn turned(data: &Value) -> Vec<Value> {
 fn every_runbook_fits_its_data_and_has_one_structure_in_both_languages() {
     for cluster in clusters() {
         for (component, procedures) in plan(&cluster, "hosts").operations {
-            let ids: BTreeSet<&str> = procedures.iter().map(|own| own.id.as_str()).collect();
+            let ids: BTreeSet<&str> = procedures
+                .iter()
+                .map(|procedure| procedure.id.as_str())
+                .collect();
             assert_eq!(ids.len(), procedures.len(), "{component}: {ids:?}");
         }
     }
     let filled = FILLED.take();
-    let mut mistakes: BTreeMap<&str, BTreeSet<String>> = BTreeMap::new();
+    let mut errors: BTreeMap<&str, BTreeSet<String>> = BTreeMap::new();
     for (templates, data) in &filled {
         for template in templates {
             // What is missing in one cluster can be checked in another.
             let found: BTreeSet<String> = check_against(template, data).into_iter().collect();
-            let all = mistakes.entry(template).or_insert_with(|| found.clone());
+            let all = errors.entry(template).or_insert_with(|| found.clone());
             all.retain(|mistake| found.contains(mistake));
         }
-        for data in turned(data) {
+        for data in with_flipped_conditions(data) {
             let [english, chinese] = templates
                 .each_ref()
                 .map(|text| render("runbook", text, &data));
@@ -221,9 +224,9 @@ fn every_runbook_fits_its_data_and_has_one_structure_in_both_languages() {
             }
         }
     }
-    assert!(mistakes.len() > 40, "only {} templates", mistakes.len());
-    mistakes.retain(|_, found| !found.is_empty());
-    assert!(mistakes.is_empty(), "{mistakes:#?}");
+    assert!(errors.len() > 40, "only {} templates", errors.len());
+    errors.retain(|_, found| !found.is_empty());
+    assert!(errors.is_empty(), "{errors:#?}");
 }
 
 #[test]
@@ -233,7 +236,9 @@ fn procedures_that_texts_name_exist() {
     let compiled = crate::compile(&stores).expect("a cluster without errors");
     let procedures = compiled.plans.values();
     let procedures = procedures.flat_map(|plan| plan.operations.values().flatten());
-    let titles: BTreeSet<String> = procedures.map(|own| own.title.to_string()).collect();
+    let titles: BTreeSet<String> = procedures
+        .map(|procedure| procedure.title.to_string())
+        .collect();
     // Alerts, and steps of other procedures.
     let texts = compiled.tree.iter();
     let texts = texts.map(|(_, file)| {
@@ -253,10 +258,10 @@ fn procedures_that_texts_name_exist() {
 
 #[test]
 fn words_are_read_as_they_were() {
-    let words = ["sh", "-c", "echo 'a  b' \"$c\"\n\\d", "", "# e"];
-    let line = format!("run web-1 {}\nlogs web-1", runbook_words(words));
-    let [run, logs] = lines_of_words(&line).try_into().unwrap();
-    assert_eq!(run[2..], words);
+    let args = ["sh", "-c", "echo 'a  b' \"$c\"\n\\d", "", "# e"];
+    let line = format!("run web-1 {}\nlogs web-1", quote_for_runbook(args));
+    let [run, logs] = tokenize(&line).try_into().unwrap();
+    assert_eq!(run[2..], args);
     assert_eq!(logs, ["logs", "web-1"]);
 }
 

@@ -1,7 +1,7 @@
 //! Chats and pagers that Alertmanager supports directly.
 //!
 //! Each one has its part of the configuration, its secret, and the first Alertmanager release that supports it. Other chats read
-//! only their own message format: [`stranger`] recognizes their addresses.
+//! only their own message format: [`incompatible_service`] recognizes their addresses.
 
 use std::fmt;
 
@@ -210,14 +210,14 @@ impl Nested for Chat {
 
 /// A service that cannot read the webhook messages of Alertmanager.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Stranger {
+pub(super) struct IncompatibleService {
     pub(super) called: &'static str,
-    pub(super) instead: Instead,
+    pub(super) instead: Replacement,
 }
 
 /// The receiver to write in place of a plain webhook. `NAME` stands for the name of the receiver.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Instead {
+pub(super) enum Replacement {
     /// Alertmanager supports the service directly, with this receiver.
     Itself(&'static str),
     /// Alertmanager does not support the service, which needs a bridge.
@@ -226,18 +226,18 @@ pub(super) enum Instead {
     BridgeOr(&'static str),
 }
 
-const SLACK: Stranger = itself("Slack", "Receiver::slack(\"NAME\")");
-const TEAMS: Stranger = itself("Microsoft Teams", "Receiver::teams(\"NAME\")");
-const DISCORD: Stranger = itself("Discord", "Receiver::discord(\"NAME\")");
-const TELEGRAM: Stranger = itself("Telegram", "Receiver::telegram(\"NAME\", CHAT)");
-const PAGERDUTY: Stranger = itself("PagerDuty", "Receiver::pagerduty(\"NAME\")");
-const WECOM: Stranger = Stranger {
+const SLACK: IncompatibleService = itself("Slack", "Receiver::slack(\"NAME\")");
+const TEAMS: IncompatibleService = itself("Microsoft Teams", "Receiver::teams(\"NAME\")");
+const DISCORD: IncompatibleService = itself("Discord", "Receiver::discord(\"NAME\")");
+const TELEGRAM: IncompatibleService = itself("Telegram", "Receiver::telegram(\"NAME\", CHAT)");
+const PAGERDUTY: IncompatibleService = itself("PagerDuty", "Receiver::pagerduty(\"NAME\")");
+const WECOM: IncompatibleService = IncompatibleService {
     called: "a WeCom group robot",
-    instead: Instead::BridgeOr("Receiver::wecom(\"NAME\", COMPANY, APPLICATION)"),
+    instead: Replacement::BridgeOr("Receiver::wecom(\"NAME\", COMPANY, APPLICATION)"),
 };
 
 /// Hosts of chats and pagers. A name that begins with a dot stands for all hosts that end with it.
-const STRANGERS: &[(&str, Stranger)] = &[
+const INCOMPATIBLE_SERVICES: &[(&str, IncompatibleService)] = &[
     ("hooks.slack.com", SLACK),
     (".webhook.office.com", TEAMS),
     (".logic.azure.com", TEAMS),
@@ -254,28 +254,28 @@ const STRANGERS: &[(&str, Stranger)] = &[
     ("chat.googleapis.com", bridged("Google Chat")),
 ];
 
-const fn itself(called: &'static str, instead: &'static str) -> Stranger {
-    Stranger {
+const fn itself(called: &'static str, instead: &'static str) -> IncompatibleService {
+    IncompatibleService {
         called,
-        instead: Instead::Itself(instead),
+        instead: Replacement::Itself(instead),
     }
 }
 
-const fn bridged(called: &'static str) -> Stranger {
-    Stranger {
+const fn bridged(called: &'static str) -> IncompatibleService {
+    IncompatibleService {
         called,
-        instead: Instead::Bridge,
+        instead: Replacement::Bridge,
     }
 }
 
 /// The service at this address, if it is one that cannot read a plain webhook.
-pub(super) fn stranger(url: &Url) -> Option<Stranger> {
+pub(super) fn incompatible_service(url: &Url) -> Option<IncompatibleService> {
     let (_, rest) = url.as_str().split_once("://")?;
     let host = rest
         .split(['/', '?', '#', ':'])
         .next()?
         .to_ascii_lowercase();
-    let mut strangers = STRANGERS.iter();
+    let mut strangers = INCOMPATIBLE_SERVICES.iter();
     let found = strangers.find(|(name, _)| match name.strip_prefix('.') {
         Some(_) => host.ends_with(name),
         None => host == *name,

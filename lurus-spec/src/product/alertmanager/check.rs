@@ -5,21 +5,21 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::component::{Check, Cluster, Group, Rule, View, image_of, is_since, name_of};
 use crate::model::HostRef;
-use crate::product::alertmanager::chat::{Instead, Stranger, stranger};
+use crate::product::alertmanager::chat::{IncompatibleService, Replacement, incompatible_service};
 use crate::product::alertmanager::login::CLIENTS;
 use crate::product::alertmanager::receiver::{Channel, Receiver};
-use crate::product::alertmanager::{Alertmanager, NOBODY};
-use crate::product::common::address::Inside;
+use crate::product::alertmanager::{Alertmanager, NULL_RECEIVER};
+use crate::product::common::address::InternalDestination;
 use crate::report::{Origin, Report};
 
 /// The rules of this product, by code.
 pub(crate) const RULES: &[Rule] = &[
     RECEIVERS,
     RELEASE,
-    STRANGERS,
+    INCOMPATIBLE_SERVICES,
     BRIDGES,
-    REMEMBERS,
-    OWN_HEARTBEAT,
+    RETENTION,
+    UNIQUE_HEARTBEAT,
     CLIENTS,
 ];
 
@@ -56,7 +56,7 @@ number, such as `main`, counts as a new release.",
     check: Check::Described(releases),
 };
 
-const STRANGERS: Rule = Rule {
+const INCOMPATIBLE_SERVICES: Rule = Rule {
     code: "L1133",
     ensures: "Ensure no plain webhook sends alerts to a chat that cannot read them.",
     explain: r#"A webhook sends alerts as data, in Alertmanager's own format. The webhook of a chat accepts only the message format of that chat, and
@@ -78,7 +78,7 @@ translates the messages. Run it as a service of the cluster, on the hosts of Ale
 The image, the variable and the path depend on the bridge that you choose. The integrations page of Prometheus lists some
 bridges."#,
     source: "prometheus/alertmanager#4262; Prometheus documentation, Integrations: Alertmanager webhook receiver",
-    check: Check::Described(strangers),
+    check: Check::Described(check_incompatible_services),
 };
 
 const BRIDGES: Rule = Rule {
@@ -93,7 +93,7 @@ Place the bridge on the hosts of Alertmanager, or make it a `.singleton()`.",
     check: Check::Described(bridges),
 };
 
-const REMEMBERS: Rule = Rule {
+const RETENTION: Rule = Rule {
     code: "L1135",
     ensures: "Warn if Alertmanager forgets a notification before it is due again.",
     explain: r"Alertmanager records which notifications it has sent, and forgets them after `retention`. If an alert still fires then, it
@@ -101,10 +101,10 @@ looks like a new one and is sent again, long before `repeat_interval` is over. W
 
 Write a `retention` that is longer than `repeat_interval`, or leave both out.",
     source: "Alertmanager, cmd/alertmanager/main.go: `repeat_interval is greater than the data retention period`",
-    check: Check::Described(remembers),
+    check: Check::Described(check_retention),
 };
 
-const OWN_HEARTBEAT: Rule = Rule {
+const UNIQUE_HEARTBEAT: Rule = Rule {
     code: "L1136",
     ensures: "Ensure no two clusters send their heartbeats to one URL.",
     explain: r"A monitor raises its alarm when the calls of a URL stop. If two clusters call the same URL, each one hides an outage of the other:
@@ -113,7 +113,7 @@ staging keeps reporting that production is up.
 Create a check for each cluster at the monitor. Either pass each cluster its URL, or write the common beginning of the URLs and add
 `.token()`, which appends a secret of that cluster.",
     source: "the meaning of a heartbeat",
-    check: Check::Beside(own_heartbeat),
+    check: Check::Beside(check_unique_heartbeat),
 };
 
 /// The heartbeats whose whole URL is in the description.
@@ -122,35 +122,37 @@ fn heartbeats(cluster: &Cluster) -> impl Iterator<Item = &Receiver> {
         let component: &dyn Any = component.as_ref();
         component.downcast_ref::<Alertmanager>()
     });
-    let receivers = alertmanagers.flat_map(|own| &own.receivers);
+    let receivers = alertmanagers.flat_map(|alertmanager| &alertmanager.receivers);
     receivers.map(|set| &set.value).filter(|receiver| {
         receiver.is_heartbeat && matches!(receiver.channel, Channel::Webhook { token: false, .. })
     })
 }
 
-fn own_heartbeat(cluster: &Cluster, before: &[Cluster], report: &mut Report) {
-    for own in heartbeats(cluster) {
+fn check_unique_heartbeat(cluster: &Cluster, before: &[Cluster], report: &mut Report) {
+    for heartbeat in heartbeats(cluster) {
         for other in before {
-            let Some(theirs) = heartbeats(other).find(|it| it.channel == own.channel) else {
+            let Some(other_heartbeat) =
+                heartbeats(other).find(|it| it.channel == heartbeat.channel)
+            else {
                 continue;
             };
             let (first, second) = (&other.name.value, &cluster.name.value);
             report.push(
-                OWN_HEARTBEAT
+                UNIQUE_HEARTBEAT
                     .error(format!("`{first}` and `{second}` share a heartbeat URL"))
                     .primary(
-                        own.origin.clone(),
+                        heartbeat.origin.clone(),
                         format!("`{second}` would hide an outage of `{first}`"),
                     )
-                    .secondary(theirs.origin.clone(), format!("`{first}` calls it too"))
+                    .secondary(other_heartbeat.origin.clone(), format!("`{first}` calls it too"))
                     .help("give each cluster its own URL, or leave out the end of the URL and add `.token()`")
-                    .hiding_lines(),
+                    .redacted(),
             );
         }
     }
 }
 
-fn remembers(view: &View<'_>, report: &mut Report) {
+fn check_retention(view: &View<'_>, report: &mut Report) {
     for (alertmanager, _) in view.all::<Alertmanager>() {
         let (kept, forgets) = alertmanager.retention_or_default().into_parts();
         let (pause, repeats) = alertmanager.repeat_interval_or_default().into_parts();
@@ -159,7 +161,7 @@ fn remembers(view: &View<'_>, report: &mut Report) {
         }
         let name = name_of(alertmanager);
         report.push(
-            REMEMBERS
+            RETENTION
                 .warning(format!("`{name}` repeats notifications too often"))
                 .primary(forgets, format!("forgets them after {kept}"))
                 .secondary(repeats, format!("has to repeat them after {pause}"))
@@ -171,18 +173,23 @@ fn remembers(view: &View<'_>, report: &mut Report) {
 }
 
 /// Warns of receivers that fail together with what they should report.
-pub(in crate::product) fn own_addresses(view: &View<'_>, rule: &Rule, report: &mut Report) {
+pub(in crate::product) fn check_external_addresses(
+    view: &View<'_>,
+    rule: &Rule,
+    report: &mut Report,
+) {
     for (alertmanager, _) in view.all::<Alertmanager>() {
         let must_survive = view.survival_claim(name_of(alertmanager)).is_some();
         for receiver in alertmanager.receivers.iter().map(|set| &set.value) {
             let called = receiver.called();
-            let Some(place) = called.and_then(|(to, _)| Inside::of(view, to.as_str())) else {
+            let Some(place) = called.and_then(|(to, _)| InternalDestination::of(view, to.as_str()))
+            else {
                 continue;
             };
             let name = &receiver.name;
             let title = if receiver.is_heartbeat && place.is_cluster() {
                 format!("heartbeat `{name}` cannot report an outage of the cluster")
-            } else if let (Inside::Host(host), true) = (place, must_survive) {
+            } else if let (InternalDestination::Host(host), true) = (place, must_survive) {
                 format!("receiver `{name}` gets no alert while {host} is down")
             } else {
                 continue;
@@ -192,7 +199,7 @@ pub(in crate::product) fn own_addresses(view: &View<'_>, rule: &Rule, report: &m
                     .primary(receiver.origin.clone(), place.to_string())
                     .help("send to a service outside the cluster")
                     // The path of a webhook is often its credential.
-                    .hiding_lines(),
+                    .redacted(),
             );
         }
     }
@@ -209,8 +216,10 @@ fn receivers(view: &View<'_>, report: &mut Report) {
                     .primary(receiver.origin.clone(), "")
                     .help("write another name for this receiver")
             };
-            if name == NOBODY {
-                report.push(finding(format!("the receiver name `{NOBODY}` is reserved")));
+            if name == NULL_RECEIVER {
+                report.push(finding(format!(
+                    "the receiver name `{NULL_RECEIVER}` is reserved"
+                )));
             } else if let Some(first) = seen.insert(name, &receiver.origin) {
                 report.push(
                     finding(format!("two receivers have the name `{name}`"))
@@ -268,13 +277,13 @@ fn numbers(version: &[u64]) -> String {
     numbers.join(".")
 }
 
-fn strangers(view: &View<'_>, report: &mut Report) {
+fn check_incompatible_services(view: &View<'_>, report: &mut Report) {
     for (alertmanager, _) in view.all::<Alertmanager>() {
         for receiver in &alertmanager.receivers {
             let Channel::Webhook { url, .. } = &receiver.value.channel else {
                 continue;
             };
-            let Some(Stranger { called, instead }) = stranger(url) else {
+            let Some(IncompatibleService { called, instead }) = incompatible_service(url) else {
                 continue;
             };
             let name = &receiver.value.name;
@@ -283,16 +292,16 @@ fn strangers(view: &View<'_>, report: &mut Report) {
             let bridge =
                 format!("{bridge}, where `bridge` is a service that translates the messages");
             let help = match instead {
-                Instead::Itself(instead) => write(instead),
-                Instead::Bridge => bridge,
-                Instead::BridgeOr(other) => {
+                Replacement::Itself(instead) => write(instead),
+                Replacement::Bridge => bridge,
+                Replacement::BridgeOr(other) => {
                     let other = write(other);
                     format!("{bridge}; or, to use an application of the company, {other}")
                 }
             };
             let title = format!("{called} cannot read the webhook messages of `{name}`");
             let why = "a webhook sends alerts in Alertmanager's own format";
-            let finding = STRANGERS.error(title);
+            let finding = INCOMPATIBLE_SERVICES.error(title);
             report.push(
                 finding
                     .primary(receiver.value.origin.clone(), why)

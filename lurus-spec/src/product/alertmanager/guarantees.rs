@@ -23,12 +23,12 @@ pub(super) fn describe(alertmanager: &Alertmanager, details: &mut Details) {
             cluster.ensures(&format!("receiver {name} gets {severity} alerts"));
         }
     }
-    let mut own = details.about(&alertmanager.meta.name.value, Kind::Alerting);
+    let mut writer = details.about(&alertmanager.meta.name.value, Kind::Alerting);
     let wait = alertmanager.group_wait_or_default().value;
     let repeat = alertmanager.repeat_interval_or_default().value;
-    own.ensures(&format!("notification after <= {wait}"));
-    own.ensures(&format!("reminder after <= {repeat}"));
-    own.ensures("a login for silences");
+    writer.ensures(&format!("notification after <= {wait}"));
+    writer.ensures(&format!("reminder after <= {repeat}"));
+    writer.ensures("a login for silences");
 }
 
 fn destination(channel: &Channel) -> String {

@@ -9,7 +9,7 @@ const OF_HOST: [(&str, &str); 2] = [
 ];
 
 /// Causes, and what follows from them elsewhere. That a store has no primary or no quorum is always sent.
-const ELSEWHERE: [(&str, &str); 11] = [
+const REMOTE_EFFECTS: [(&str, &str); 11] = [
     (
         "HostDown",
         "AlertmanagerClusterSplit|ConsulUnhealthy|NatsRoutesMissing|RedisClusterNodesMissing|RedisMasterWithoutReplica|RedisMastersColocated|\
@@ -67,7 +67,8 @@ pub(super) fn rules() -> Node {
         )
     }));
     rules.extend(
-        ELSEWHERE.map(|(cause, effects)| rule(&[&named("=~", cause)], &named("=~", effects), &[])),
+        REMOTE_EFFECTS
+            .map(|(cause, effects)| rule(&[&named("=~", cause)], &named("=~", effects), &[])),
     );
     seq(rules)
 }

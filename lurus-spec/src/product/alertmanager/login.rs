@@ -129,8 +129,8 @@ pub(super) fn rotation(name: &Name, token: &SecretName, lowering: &Lowering<'_>)
             "Both values work until every client has the new one, so no alert is lost.",
             "在所有客户端换用新值之前，新旧值都有效，因此不会丢失告警。",
         ),
-        turns: vec![
-            RotationStep::Tell {
+        steps: vec![
+            RotationStep::Exec {
                 says: Words::new(
                     "Let every member accept both values",
                     "让每个成员同时接受新旧值",

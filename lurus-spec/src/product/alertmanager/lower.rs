@@ -13,7 +13,7 @@ use crate::plan::{
 use crate::product::alertmanager::chat::{TEMPLATES, TITLE};
 use crate::product::alertmanager::receiver::{Channel, Receiver, ReceiverSecret};
 use crate::product::alertmanager::{
-    Alertmanager, CLUSTER, HEARTBEAT, MEMORY, NOBODY, WEB, answers, login,
+    Alertmanager, CLUSTER, HEARTBEAT, MEMORY, NULL_RECEIVER, WEB, answers, login,
 };
 use crate::yaml::{Node, map, seq};
 
@@ -184,7 +184,7 @@ fn configuration(alertmanager: &Alertmanager, lowering: &Lowering<'_>) -> Node {
         .filter(|receiver| receiver.is_heartbeat && lowering.is_production());
     let monitors = monitors.map(|receiver| receiver.name.as_str());
     let heartbeats = monitors
-        .chain(alertmanager.has_heartbeat().then_some(NOBODY))
+        .chain(alertmanager.has_heartbeat().then_some(NULL_RECEIVER))
         .map(heartbeat_route);
     let routes = receivers
         .clone()
@@ -197,22 +197,26 @@ fn configuration(alertmanager: &Alertmanager, lowering: &Lowering<'_>) -> Node {
             severe.map(|severity| route(receiver, severity, wait, again))
         });
     let route = map([
-        ("receiver", Node::str(NOBODY)),
+        ("receiver", Node::str(NULL_RECEIVER)),
         // One message for each kind of problem, however many instances have it.
         ("group_by", seq(["alertname", "cluster", "job"])),
         ("group_wait", Node::str(wait.to_string())),
         ("group_interval", Node::str("5m")),
         ("repeat_interval", Node::str(again.to_string())),
     ]);
-    let told = receivers.map(|receiver| told(alertmanager, receiver, lowering));
-    let nobody = map([("name", NOBODY)]);
+    let receivers_config =
+        receivers.map(|receiver| receiver_config(alertmanager, receiver, lowering));
+    let nobody = map([("name", NULL_RECEIVER)]);
     map([
         (
             "route",
             route.with_filled("routes", seq(heartbeats.chain(routes))),
         ),
         ("inhibit_rules", super::inhibition::rules()),
-        ("receivers", seq([nobody].into_iter().chain(told))),
+        (
+            "receivers",
+            seq([nobody].into_iter().chain(receivers_config)),
+        ),
     ])
     .with_some("templates", templates)
 }
@@ -226,7 +230,7 @@ fn heartbeat_route(receiver: &str) -> Node {
         ("group_interval", Node::str("30s")),
         ("repeat_interval", Node::str("50s")),
         // The route to nobody comes last, and keeps it from people.
-        ("continue", Node::Bool(receiver != NOBODY)),
+        ("continue", Node::Bool(receiver != NULL_RECEIVER)),
     ])
 }
 
@@ -249,14 +253,18 @@ fn part(of: Duration, parts: u64) -> Duration {
     Duration::millis((of.as_millis() / parts).max(1))
 }
 
-fn told(alertmanager: &Alertmanager, receiver: &Receiver, lowering: &Lowering<'_>) -> Node {
+fn receiver_config(
+    alertmanager: &Alertmanager,
+    receiver: &Receiver,
+    lowering: &Lowering<'_>,
+) -> Node {
     let webhook = |key: &'static str, url: String| ("webhook_configs", map([(key, url)]));
     let (kind, how) = match &receiver.channel {
         Channel::Webhook { token: true, .. } => webhook("url_file", secret_file(receiver)),
         Channel::Webhook { url, token: false } => webhook("url", url.to_string()),
         Channel::Bridge { service, path } => {
-            let own = &alertmanager.meta.name.value;
-            let addresses = lowering.addresses(own, service);
+            let name = &alertmanager.meta.name.value;
+            let addresses = lowering.addresses(name, service);
             let [address] = &addresses[..] else {
                 unreachable!("a checked bridge has one address, not {addresses:?}")
             };

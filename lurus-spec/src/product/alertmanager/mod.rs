@@ -18,8 +18,8 @@ mod tests;
 
 use crate::component::monitoring::Severity;
 use crate::component::{
-    Call, Component, Data, Declaration, Endpoint, EndpointRef, Group, Lowering, Need, Reach,
-    SecretDeclaration, Site, Survival, place,
+    Component, Data, Declaration, Endpoint, EndpointRef, Group, Lowering, Need, OutboundConnection,
+    Reach, SecretDeclaration, Site, Survival, place,
 };
 use crate::literal::{Duration, Port, Size};
 use crate::localization::Words;
@@ -28,7 +28,7 @@ use crate::plan::{Ask, ClientAccess, Details, Probe, Procedure, Rotation, Worklo
 
 pub use chat::CompanyId;
 pub(crate) use check::RULES;
-pub(super) use check::own_addresses;
+pub(super) use check::check_external_addresses;
 pub use receiver::{Address, Receiver};
 
 use receiver::Channel;
@@ -74,7 +74,7 @@ const CLUSTER: &str = "cluster";
 const MEMORY: Size = Size::mib(128);
 
 /// The receiver of alerts that no other receiver asks for. It sends nothing.
-const NOBODY: &str = "nobody";
+const NULL_RECEIVER: &str = "nobody";
 
 /// The alert that always fires, if a receiver wants it.
 const HEARTBEAT: &str = "Heartbeat";
@@ -83,7 +83,7 @@ const HEARTBEAT: &str = "Heartbeat";
 fn answers() -> Probe {
     Probe {
         port: WEB.into(),
-        asks: Ask::Tcp,
+        check: Ask::Tcp,
     }
 }
 
@@ -131,7 +131,7 @@ impl Component for Alertmanager {
         let calls = self.receivers.iter().filter_map(|receiver| {
             let (to, port) = receiver.value.called()?;
             let group = name.clone();
-            Some(Call { group, to, port })
+            Some(OutboundConnection { group, to, port })
         });
         let secrets = self.receivers.iter().filter_map(|receiver| {
             let secret = receiver.value.secret()?;

@@ -3,11 +3,11 @@
 use std::fmt;
 
 use crate::component::monitoring::Severity;
-use crate::component::{EndpointRef, FreeText, TextPlace, Whereabouts};
+use crate::component::{EndpointRef, FreeText, TextLocation, Whereabouts};
 use crate::literal::{DomainName, Input, Literal, LiteralError, Name, Port, Url, literal};
 use crate::localization::Words;
 use crate::model::leaves::{Leaves, Nested};
-use crate::model::{Refused, Setting, accept_meant, set_once};
+use crate::model::{Refused, Setting, accept_corrected, set_once};
 use crate::plan::checked;
 use crate::product::alertmanager::Alertmanager;
 use crate::product::alertmanager::chat::{Chat, CompanyId};
@@ -65,7 +65,7 @@ impl Alertmanager {
                 Channel::Chat(_) | Channel::Mail { .. } => return None,
             };
             Some(FreeText::new(
-                TextPlace::Option("receiver"),
+                TextLocation::Option("receiver"),
                 text,
                 &set.origin,
             ))
@@ -193,7 +193,7 @@ impl Receiver {
         let origin = Origin::caller();
         let mut refused = Vec::new();
         let chat = Chat::WeCom {
-            company: taken(&mut refused, company.into(), &origin, "ww0"),
+            company: value_or(&mut refused, company.into(), &origin, "ww0"),
             application,
         };
         Self::new(name.into(), Channel::Chat(chat), refused, &origin)
@@ -214,11 +214,11 @@ impl Receiver {
         let origin = Origin::caller();
         let mut refused = Vec::new();
         // The path may contain all that a URL may contain.
-        let whole: Input<Url> = match path.starts_with('/') {
+        let full_url: Input<Url> = match path.starts_with('/') {
             true => format!("http://bridge{path}").into(),
             false => path.into(),
         };
-        taken(&mut refused, whole, &origin, "http://unnamed.example");
+        value_or(&mut refused, full_url, &origin, "http://unnamed.example");
         let channel = Channel::Bridge {
             service: service.into(),
             path: path.to_owned(),
@@ -237,7 +237,7 @@ impl Receiver {
     pub fn webhook(name: impl Into<Input<Name>>, url: impl Into<Input<Url>>) -> Self {
         let origin = Origin::caller();
         let mut refused = Vec::new();
-        let url = taken(&mut refused, url.into(), &origin, "https://unnamed.example");
+        let url = value_or(&mut refused, url.into(), &origin, "https://unnamed.example");
         let channel = Channel::Webhook { url, token: false };
         Self::new(name.into(), channel, refused, &origin)
     }
@@ -267,10 +267,10 @@ impl Receiver {
         let origin = Origin::caller();
         let mut refused = Vec::new();
         let channel = Channel::Mail {
-            to: taken(&mut refused, to.into(), &origin, "unnamed@example.com"),
-            sender: taken(&mut refused, sender.into(), &origin, "unnamed@example.com"),
-            server: taken(&mut refused, server.into(), &origin, "unnamed.example"),
-            port: taken(&mut refused, port.into(), &origin, "587"),
+            to: value_or(&mut refused, to.into(), &origin, "unnamed@example.com"),
+            sender: value_or(&mut refused, sender.into(), &origin, "unnamed@example.com"),
+            server: value_or(&mut refused, server.into(), &origin, "unnamed.example"),
+            port: value_or(&mut refused, port.into(), &origin, "587"),
             user: None,
         };
         Self::new(name.into(), channel, refused, &origin)
@@ -282,7 +282,7 @@ impl Receiver {
         mut refused: Vec<Refused>,
         origin: &Origin,
     ) -> Self {
-        let name = taken(&mut refused, name, origin, "unnamed");
+        let name = value_or(&mut refused, name, origin, "unnamed");
         Self {
             name,
             channel,
@@ -322,11 +322,11 @@ impl Receiver {
     #[must_use]
     pub fn login(mut self, user: impl Into<Input<Address>>) -> Self {
         // The parameter stays an `Address` for descriptions that pass one.
-        let given = Input::<MailLogin>::from(match user.into() {
+        let input = Input::<MailLogin>::from(match user.into() {
             Input::Valid(address) => address.to_string(),
             Input::Refused(refusal) => refusal.text,
         });
-        let name = taken(&mut self.refused, given, &Origin::caller(), "unnamed");
+        let name = value_or(&mut self.refused, input, &Origin::caller(), "unnamed");
         let Channel::Mail { user, .. } = &mut self.channel else {
             return self.without("login", "only an email receiver logs in");
         };
@@ -437,13 +437,13 @@ pub(super) struct ReceiverSecret {
 }
 
 /// The value. If it was refused, records the refusal and returns `instead`.
-fn taken<T: Literal>(
+fn value_or<T: Literal>(
     refused: &mut Vec<Refused>,
-    given: Input<T>,
+    input: Input<T>,
     origin: &Origin,
     instead: &str,
 ) -> T {
-    accept_meant(refused, "receiver", given, origin.clone()).unwrap_or_else(|| checked(instead))
+    accept_corrected(refused, "receiver", input, origin.clone()).unwrap_or_else(|| checked(instead))
 }
 
 impl fmt::Display for Receiver {

@@ -3,24 +3,28 @@
 use crate::component::Cluster;
 use crate::component::monitoring::Severity;
 use crate::fixture::{
-    DATA, NODES, Web, book, cluster, codes, errors, file, on_one_engine, plan, started, with_images,
+    DATA, NODES, Web, cluster, codes, errors, file, on_single_host, plan, runbook_text, started,
+    with_images,
 };
 use crate::model::{HostRef, OptionCost};
 use crate::product::alertmanager::{Address, Alertmanager, Receiver};
 use crate::settings::Record;
 
 fn with(receivers: impl IntoIterator<Item = Receiver>) -> Cluster {
-    telling(cluster(), receivers)
+    with_receivers(cluster(), receivers)
 }
 
 /// The same with this release of Alertmanager.
 fn pinned(tag: &str, receivers: impl IntoIterator<Item = Receiver>) -> Cluster {
     let image = format!("prom/alertmanager:{tag}");
     let cluster = Cluster::new("test", with_images(&[("alertmanager", image.as_str())]));
-    telling(on_one_engine(cluster.network(DATA).trusts(DATA)), receivers)
+    with_receivers(
+        on_single_host(cluster.network(DATA).trusts(DATA)),
+        receivers,
+    )
 }
 
-fn telling(mut cluster: Cluster, receivers: impl IntoIterator<Item = Receiver>) -> Cluster {
+fn with_receivers(mut cluster: Cluster, receivers: impl IntoIterator<Item = Receiver>) -> Cluster {
     let alertmanager = Alertmanager::new("alertmanager").on([NODES[0], NODES[1]]);
     let alertmanager = receivers
         .into_iter()
@@ -37,13 +41,13 @@ fn configuration(cluster: &Cluster, host: u32) -> String {
 
 #[test]
 fn less_time_for_silences_is_a_danger_to_data() {
-    let kept = |time: &str| {
+    let retention = |time: &str| {
         let mut cluster = cluster();
         let alertmanager = Alertmanager::new("alertmanager").on([NODES[0]]);
         cluster.add(alertmanager.retention(time));
         Record::of(&cluster)
     };
-    let changes = kept("30d").changes(&kept("5d"));
+    let changes = retention("30d").changes(&retention("5d"));
     assert_eq!(changes.len(), 1, "{changes:?}");
     assert_eq!(changes[0].cost, Some(OptionCost::DataDanger));
 }
@@ -159,14 +163,16 @@ fn given_secrets_are_never_generated_and_say_where_they_are() {
     let plan = plan(&cluster, "hosts");
     let secrets = plan.secrets.iter();
     let of_receivers = secrets.filter(|secret| secret.name.as_str() != "alertmanager-login");
-    let given = of_receivers.map(|secret| {
+    let provided = of_receivers.map(|secret| {
         let from = secret.given.as_ref().expect("nobody can make it up");
         format!("{}: {from}", secret.name)
     });
-    let given: Vec<String> = given.collect();
-    assert!(given[0].starts_with("alertmanager-oncall-hook: the full URL of an incoming webhook"));
+    let provided: Vec<String> = provided.collect();
+    assert!(
+        provided[0].starts_with("alertmanager-oncall-hook: the full URL of an incoming webhook")
+    );
     assert_eq!(
-        given[1..],
+        provided[1..],
         [
             "alertmanager-room-token: the part after https://chat.example.com/hooks/ in the webhook URL",
             "alertmanager-team-password: the password of c@b.de at mail.b.de",
@@ -226,15 +232,15 @@ fn a_bridge_is_told_at_the_address_beside_each_member() {
     let with = |on: &[HostRef], path: &'static str| {
         let mut cluster = cluster();
         let bridge = cluster.add(Web::new("bridge").on(on.iter().copied()).port(8060));
-        telling(cluster, [Receiver::bridge("ops", bridge.http(), path)])
+        with_receivers(cluster, [Receiver::bridge("ops", bridge.http(), path)])
     };
     let path = "/dingtalk/ops/send?title=on";
-    let beside = with(&NODES[..2], path);
+    let colocated = with(&NODES[..2], path);
     // The one that there is, for both.
     let one = with(&NODES[2..], path);
     for (cluster, host, address) in [
-        (&beside, 1, "10.0.1.11"),
-        (&beside, 2, "10.0.1.12"),
+        (&colocated, 1, "10.0.1.11"),
+        (&colocated, 2, "10.0.1.12"),
         (&one, 1, "10.0.1.13"),
     ] {
         let url = format!("url: \"http://{address}:8060{path}\"\n");
@@ -256,11 +262,11 @@ fn a_bridge_is_told_at_the_address_beside_each_member() {
 #[test]
 fn the_book_says_what_to_enter_and_that_alerts_without_a_receiver_are_lost() {
     let unheard = "**nobody is notified**";
-    assert!(book(&with([])).contains(unheard));
-    let book = |receiver| book(&with([receiver]));
-    let slack = book(Receiver::slack("oncall"));
+    assert!(runbook_text(&with([])).contains(unheard));
+    let runbook = |receiver| runbook_text(&with([receiver]));
+    let slack = runbook(Receiver::slack("oncall"));
     assert!(slack.contains("| `ALERTMANAGER_ONCALL_HOOK=` | the full URL"));
-    let plain = book(Receiver::webhook("oncall", "https://chat.example.com/"));
+    let plain = runbook(Receiver::webhook("oncall", "https://chat.example.com/"));
     assert!(!plain.contains("cannot be generated") && !plain.contains(unheard));
 }
 
@@ -274,11 +280,11 @@ fn members_are_let_out_to_whom_they_tell() {
         Receiver::email("ops", "a@b.de", "c@b.de", "mail.example.com", 587),
     ]);
     let plan = plan(&cluster, "hosts");
-    let named = plan.egress.iter().map(|way| way.to.to_string());
+    let named = plan.egress.iter().map(|egress| egress.to.to_string());
     let networks = plan
         .egress_networks
         .iter()
-        .map(|way| format!("{}:{}", way.to, way.port));
+        .map(|egress| format!("{}:{}", egress.to, egress.port));
     assert_eq!(
         named.chain(networks).collect::<Vec<_>>(),
         [
@@ -315,9 +321,12 @@ fn the_heartbeat_goes_only_to_its_monitor_which_gets_nothing_else() {
     ]);
     let read = crate::yaml::value(&configuration(&cluster, 1)).unwrap();
     let routes = read["route"]["routes"].as_array().unwrap().iter();
-    let routes = Vec::from_iter(
-        routes.map(|own| (own["receiver"].as_str().unwrap(), own["continue"] == true)),
-    );
+    let routes = Vec::from_iter(routes.map(|route| {
+        (
+            route["receiver"].as_str().unwrap(),
+            route["continue"] == true,
+        )
+    }));
     assert_eq!(
         routes,
         [

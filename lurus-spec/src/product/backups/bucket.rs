@@ -135,7 +135,7 @@ impl Bucket {
     }
 
     /// Makes findings about its address and its name speak of this option.
-    pub(super) fn given_to(mut self, option: &'static str) -> Self {
+    pub(super) fn for_option(mut self, option: &'static str) -> Self {
         for refused in self.refused.iter_mut().filter(|own| own.option == "s3") {
             refused.option = option;
         }
@@ -202,7 +202,7 @@ impl Bucket {
     }
 
     /// Where requests go: a name or an address, and the port there. `None` if the text was refused.
-    pub(super) fn place(&self) -> Option<(Whereabouts, Port)> {
+    pub(super) fn endpoint(&self) -> Option<(Whereabouts, Port)> {
         let (host, port) = parts(self.store())?;
         let host = match self.is_virtual_hosted {
             true => format!("{}.{host}", self.name()),

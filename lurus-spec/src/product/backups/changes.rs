@@ -6,17 +6,20 @@ use crate::component::{Lowering, Means};
 use crate::literal::Name;
 use crate::localization::Words;
 use crate::markdown::Markdown;
-use crate::plan::{Comparison, Rotation, RotationStep};
+use crate::plan::{DriftCheck, Rotation, RotationStep};
 use crate::product::backups::operations::program;
 use crate::product::backups::{Backups, Offsite};
 
-pub(super) fn comparisons(backups: &Backups, lowering: &Lowering<'_>) -> Vec<Comparison> {
-    let mut comparisons = vec![Comparison {
+pub(super) fn comparisons(backups: &Backups, lowering: &Lowering<'_>) -> Vec<DriftCheck> {
+    let mut comparisons = vec![DriftCheck {
         what: Words::new("stores and their backups", "存储及其备份"),
         members: repository(backups, lowering),
         command: words("compare"),
     }];
-    comparisons.extend(Offsite::of(backups, &lowering.site).map(|own| own.comparison(lowering)));
+    comparisons.extend(
+        Offsite::of(backups, &lowering.site)
+            .map(|offsite_config| offsite_config.comparison(lowering)),
+    );
     comparisons
 }
 
@@ -28,12 +31,12 @@ pub(super) fn rotations(backups: &Backups, lowering: &Lowering<'_>) -> Vec<Rotat
         };
         vec![repository, RotationStep::RecreateClients]
     };
-    let rotation = |suffix, explains, turns| Rotation {
+    let rotation = |suffix, explains, rotation_steps| Rotation {
         secret: backups.meta.secret(suffix),
         explains,
-        turns,
+        steps: rotation_steps,
     };
-    let renew = RotationStep::Tell {
+    let renew = RotationStep::Exec {
         says: Words::new(
             "Re-encrypt the repository's keys with the new passphrase",
             "用新口令重新加密备份仓库的密钥",
@@ -42,14 +45,16 @@ pub(super) fn rotations(backups: &Backups, lowering: &Lowering<'_>) -> Vec<Rotat
         command: words("renew"),
     };
     let stores = backups.stores(&lowering.site);
-    let mut means = stores.iter().map(|store| &store.copied.means);
+    let mut means = stores.iter().map(|store| &store.backup.means);
     let archives = means.any(|means| matches!(means, Means::Archive(_)));
     let link = Words::new(
         "PostgreSQL keeps working. Until all of its members and the repository have the new value, the members queue their WAL, and archive it afterwards. A backup that runs in that time fails.",
         "PostgreSQL 照常工作。在其所有成员和备份仓库都换上新值之前，WAL 暂存在成员中，之后再归档。期间运行的备份会失败。",
     );
     let offsite = Offsite::of(backups, &lowering.site);
-    let keep = offsite.iter().map(|own| own.keep_passphrase(lowering));
+    let keep = offsite
+        .iter()
+        .map(|offsite_config| offsite_config.store_passphrase(lowering));
     let mut rotations = vec![
         rotation("link", link, recreate()),
         rotation(
@@ -58,7 +63,11 @@ pub(super) fn rotations(backups: &Backups, lowering: &Lowering<'_>) -> Vec<Rotat
             keep.chain([renew]).chain(recreate()).collect(),
         ),
     ];
-    rotations.extend(offsite.iter().flat_map(|own| own.rotations(lowering)));
+    rotations.extend(
+        offsite
+            .iter()
+            .flat_map(|offsite_config| offsite_config.rotations(lowering)),
+    );
     if backups.bucket_of_s3_key(&lowering.site).is_some() {
         let key = Words::new(
             "The bucket's key is in two secrets. Create a new key in the object store's console, and rotate both secrets together: until they match, no backups are made, and PostgreSQL queues its WAL. Delete the old key afterwards.",
@@ -101,6 +110,6 @@ fn repository(backups: &Backups, lowering: &Lowering<'_>) -> Vec<Name> {
 }
 
 fn words(word: &str) -> Vec<String> {
-    let words = program([word]).into_iter();
-    words.map(str::to_owned).collect()
+    let args = program([word]).into_iter();
+    args.map(str::to_owned).collect()
 }

@@ -18,15 +18,15 @@ pub(crate) const RULES: &[Rule] = &[
     STORES,
     ONE_HOST,
     PASS,
-    ROOM,
+    CAPACITY,
     ARCHIVES,
     PROGRAM,
-    KEPT,
-    PACE,
-    super::claims::FITS,
+    RETENTION,
+    SCHEDULE,
+    super::claims::DATA_FITS,
     super::offsite::check::BREAK_IN,
     super::offsite::check::OPTIONS,
-    super::offsite::check::OWN_BUCKET,
+    super::offsite::check::UNIQUE_BUCKET,
 ];
 
 const STORES: Rule = Rule {
@@ -69,7 +69,7 @@ procedure for restoring a lost site. Keep your applications' keys in the same pl
     check: Check::Described(pass),
 };
 
-const ROOM: Rule = Rule {
+const CAPACITY: Rule = Rule {
     code: "L1304",
     ensures: "Ensure the retained backups and a restore test fit on the backup disk.",
     explain: r#"Old backups are deleted only after the next one is complete. So there must be space for one full backup more than are
@@ -85,7 +85,7 @@ only the backup in progress and the restore test.
 
 Write a larger `.disk(…)`, a shorter `.keep(…)`, or the real sizes if the data is smaller."#,
     source: "pgBackRest, retention: expiry follows a successful backup; the volumes of a restore test",
-    check: Check::Described(room),
+    check: Check::Described(check_capacity),
 };
 
 const ARCHIVES: Rule = Rule {
@@ -124,7 +124,7 @@ not check components that name their own image with `.image(…)`.",
     check: Check::Described(program),
 };
 
-const KEPT: Rule = Rule {
+const RETENTION: Rule = Rule {
     code: "L1307",
     ensures: "Warn of backups that are kept for less than a day, or for less than the interval between two backups.",
     explain: r#"`.keep(…)` is the retention period, and `.schedule(…)` says when backups are made. If a backup is made once a year
@@ -135,10 +135,10 @@ PostgreSQL keeps its backups for whole days, so less than a day means a day ther
 
 Back up more often, such as `.schedule("every 6h")`, or write a longer `.keep(…)`, of at least `1d`."#,
     source: "pgBackRest, repo-retention-full: a number of days, from 1 on; the newest backup is never deleted",
-    check: Check::Described(kept),
+    check: Check::Described(check_retention),
 };
 
-const PACE: Rule = Rule {
+const SCHEDULE: Rule = Rule {
     code: "L1308",
     ensures: "Warn of backups that are due again before the last one may have finished.",
     explain: r#"A run that is still in progress when the next one is due is aborted. If the data takes longer than the interval between two runs, no run
@@ -146,10 +146,10 @@ ever finishes, and there are no backups at all. The compiler assumes one minute 
 
 Leave more time between two runs, such as `.schedule("every 6h")`, or correct `.data(…)` if there is less data."#,
     source: "the time limit of scheduled tasks; the sequential speed of a network disk",
-    check: Check::Described(pace),
+    check: Check::Described(check_schedule),
 };
 
-fn pace(view: &View<'_>, report: &mut Report) {
+fn check_schedule(view: &View<'_>, report: &mut Report) {
     for (backups, _) in view.all::<Backups>() {
         let name = &backups.meta.name.value;
         let data = backups.data_or_default().value;
@@ -163,7 +163,7 @@ fn pace(view: &View<'_>, report: &mut Report) {
                 continue;
             }
             report.push(
-                PACE.warning(format!(
+                SCHEDULE.warning(format!(
                     "runs of `{name}` may be aborted before they finish"
                 ))
                 .primary(set.origin, format!("a run is due again after {pause}"))
@@ -179,7 +179,7 @@ fn pace(view: &View<'_>, report: &mut Report) {
 /// The oldest release of pgBackRest that keeps up with the failovers of Patroni.
 const OLDEST: [u64; 3] = [2, 59, 1];
 /// A release that a finding proposes.
-const GOOD: &str = "2.60.1";
+const SUGGESTED_RELEASE: &str = "2.60.1";
 
 fn stores(view: &View<'_>, report: &mut Report) {
     // A target may leave components out, for a reason of its own.
@@ -282,13 +282,13 @@ fn pass(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn room(view: &View<'_>, report: &mut Report) {
+fn check_capacity(view: &View<'_>, report: &mut Report) {
     for (backups, _) in view.all::<Backups>() {
         let name = &backups.meta.name.value;
         let (disk, origin) = backups.disk_or_default().into_parts();
         let data = backups.data_or_default().value;
         let changes = backups.changes_or_default().value;
-        let kept = days(backups.keep_or_default().value);
+        let retention = days(backups.keep_or_default().value);
         let (backups_kept, logged) = backups.retained(&view.site);
         let with_log_of = |days| {
             let copies = data.saturating_mul(backups_kept + 2);
@@ -301,7 +301,7 @@ fn room(view: &View<'_>, report: &mut Report) {
                 format!("{data} for the backup in progress, and {data} for a restore test"),
             ),
             None => (
-                with_log_of(kept),
+                with_log_of(retention),
                 with_log_of(logged),
                 format!(
                     "{backups_kept} full backups are kept while the next one is made, each of {data}; {changes} are written on each of {logged} days since the oldest one; and a restore test takes {data}"
@@ -315,8 +315,8 @@ fn room(view: &View<'_>, report: &mut Report) {
         let title = format!("`{name}` has no space for the backups that it retains");
         // Compression often saves as much as the older part of the log takes.
         let finding = match least <= disk {
-            true => ROOM.warning(title),
-            false => ROOM.error(title),
+            true => CAPACITY.warning(title),
+            false => CAPACITY.error(title),
         };
         report.push(
             finding
@@ -353,7 +353,7 @@ fn archives(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn kept(view: &View<'_>, report: &mut Report) {
+fn check_retention(view: &View<'_>, report: &mut Report) {
     const DAY: Duration = Duration::secs(24 * 60 * 60);
     for (backups, _) in view.all::<Backups>() {
         let name = &backups.meta.name.value;
@@ -361,7 +361,8 @@ fn kept(view: &View<'_>, report: &mut Report) {
         let (copies, copied_at) = backups.schedule_or_default().into_parts();
         if keep < DAY {
             report.push(
-                KEPT.warning(format!("`{name}` keeps backups for less than a day"))
+                RETENTION
+                    .warning(format!("`{name}` keeps backups for less than a day"))
                     .primary(
                         kept_at.clone(),
                         format!("{keep}, which PostgreSQL rounds up to 1d"),
@@ -372,7 +373,7 @@ fn kept(view: &View<'_>, report: &mut Report) {
         let (keep, pause) = (keep.max(DAY), copies.longest_pause());
         if pause > keep {
             report.push(
-                KEPT.warning(format!(
+                RETENTION.warning(format!(
                     "`{name}` keeps backups for less than the interval between them"
                 ))
                 .primary(copied_at, format!("up to {pause} from one backup to the next"))
@@ -386,7 +387,7 @@ fn kept(view: &View<'_>, report: &mut Report) {
 }
 
 /// An image that has to contain pgBackRest, and the components that need it.
-type Needed<'v> = (&'v ImagePin, Vec<(&'v Name, &'v Origin)>);
+type RequiredImage<'v> = (&'v ImagePin, Vec<(&'v Name, &'v Origin)>);
 
 fn program(view: &View<'_>, report: &mut Report) {
     let all = view.all::<Backups>();
@@ -396,8 +397,8 @@ fn program(view: &View<'_>, report: &mut Report) {
         report.extend(stores.filter_map(|store| unnumbered(view, backups, store)));
         report.extend(on_old_base(view, backups));
     }
-    report.extend(redis_beside_valkey(view));
-    let mut images: BTreeMap<&str, Needed<'_>> = BTreeMap::new();
+    report.extend(mixed_redis_and_valkey(view));
+    let mut images: BTreeMap<&str, RequiredImage<'_>> = BTreeMap::new();
     let components = view.declared.iter().map(|(component, _)| *component);
     let stores = Vec::from_iter(components.flat_map(|keeper| keeper.backs_up()));
     let backed_up = view.declared.iter().filter(|(component, _)| {
@@ -417,13 +418,13 @@ fn program(view: &View<'_>, report: &mut Report) {
     }
     let releases = images.values().map(|(pin, _)| backrest(&pin.image));
     let newest = releases.flatten().max().filter(|newest| *newest >= OLDEST);
-    let good = newest.map_or_else(|| GOOD.to_owned(), written);
+    let good = newest.map_or_else(|| SUGGESTED_RELEASE.to_owned(), format_release);
     for (image, needed) in images {
-        report.extend(lacking(image, needed, newest, &good));
+        report.extend(missing_program(image, needed, newest, &good));
     }
 }
 
-fn redis_beside_valkey(view: &View<'_>) -> Option<Diagnostic> {
+fn mixed_redis_and_valkey(view: &View<'_>) -> Option<Diagnostic> {
     let pins = view.declared.iter().filter_map(|(store, declaration)| {
         declaration.image.filter(|image| *image == "redis")?;
         view.site.backed_up_by(&store.meta().name.value)?;
@@ -445,20 +446,20 @@ fn redis_beside_valkey(view: &View<'_>) -> Option<Diagnostic> {
 fn on_old_base(view: &View<'_>, backups: &Backups) -> Vec<Diagnostic> {
     let name = &backups.meta.name.value;
     let found = view.declared.iter().filter_map(|(store, _)| {
-        let own = &store.meta().name.value;
-        backups.of.iter().find(|of| of.value == *own)?;
+        let store_name = &store.meta().name.value;
+        backups.of.iter().find(|of| of.value == *store_name)?;
         let (pin, base, debian) = needs_newer_base(*store, &view.site)?;
         let release = base.written.tag().split('-').next()?;
         let wanted = format!("{}:{release}-{debian}", base.written.repository());
         Some(
             PROGRAM
-                .error(format!("`{name}` cannot run the backup tools of `{own}`"))
+                .error(format!("`{name}` cannot run the backup tools of `{store_name}`"))
                 .primary(pin.origin.clone(), format!("its tools need Debian {debian}"))
                 .secondary(base.origin.clone(), "the backup image is built on this image")
                 .note("another Debian release sorts text differently: if PostgreSQL has data, \
                      first follow \"Change the operating system release of the image\" in its runbook")
                 .help(format!(
-                    "write `{} = \"{wanted}\"`, or keep `{own}` on a release that has an image for the older Debian (Redis: up to 8.2)",
+                    "write `{} = \"{wanted}\"`, or keep `{store_name}` on a release that has an image for the older Debian (Redis: up to 8.2)",
                     base.name
                 )),
         )
@@ -543,9 +544,9 @@ fn built(component: &dyn Component, declaration: &Declaration) -> Vec<&'static s
 }
 
 /// The finding about an image without the program, or with a release that does not suit.
-fn lacking(
+fn missing_program(
     image: &str,
-    (pin, needed_by): Needed<'_>,
+    (pin, needed_by): RequiredImage<'_>,
     newest: Option<[u64; 3]>,
     good: &str,
 ) -> Option<Diagnostic> {
@@ -555,7 +556,7 @@ fn lacking(
             match names_backrest(&pin.image) {
                 true => {
                     format!(
-                        "its tag has an incomplete version: write three numbers, as in `{GOOD}`"
+                        "its tag has an incomplete version: write three numbers, as in `{SUGGESTED_RELEASE}`"
                     )
                 }
                 false => "its tag names no pgBackRest version".to_owned(),
@@ -563,11 +564,15 @@ fn lacking(
         ),
         Some(release) if release < OLDEST => (
             format!("image {} has an old pgBackRest", pin.written),
-            format!("{} is older than {}", written(release), written(OLDEST)),
+            format!(
+                "{} is older than {}",
+                format_release(release),
+                format_release(OLDEST)
+            ),
         ),
         Some(release) if Some(release) != newest => (
             format!("image {} has a different pgBackRest version", pin.written),
-            format!("{} cannot talk to {good}", written(release)),
+            format!("{} cannot talk to {good}", format_release(release)),
         ),
         Some(_) => return None,
     };
@@ -585,6 +590,6 @@ fn lacking(
     )
 }
 
-fn written(release: [u64; 3]) -> String {
+fn format_release(release: [u64; 3]) -> String {
     release.map(|part| part.to_string()).join(".")
 }

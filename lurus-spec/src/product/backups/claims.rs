@@ -10,7 +10,7 @@ use crate::product::backups::Backups;
 use crate::product::backups::series::{any, one};
 use crate::report::Report;
 
-pub(super) const FITS: Rule = Rule {
+pub(super) const DATA_FITS: Rule = Rule {
     code: "L1309",
     ensures: "Warn if the data that backups expect is more than the volumes of the stores can hold.",
     explain: r#"`.data(…)` says how much all stores hold together. A PostgreSQL member is planned with a volume of 20 GiB unless the
@@ -19,40 +19,41 @@ description says more. If the data is larger, the disks of its hosts were checke
 Write the size on the store, such as `.disk("200GiB")` or `.disk_share("50%")`. Leave room for WAL, and for a restore beside the live data:
 twice the data is a good start. `L0510` then compares it with the disks of the hosts."#,
     source: "the meaning of a volume's size",
-    check: Check::Described(fits),
+    check: Check::Described(check_data_fits),
 };
 
-fn fits(view: &View<'_>, report: &mut Report) {
+fn check_data_fits(view: &View<'_>, report: &mut Report) {
     for (backups, _) in view.all::<Backups>() {
         let stores = backups.stores(&view.site);
-        let sizes = stores.iter().map(|store| store.copied.size);
-        let room = sizes.fold(Size::of_bytes(0), Size::saturating_add);
+        let sizes = stores.iter().map(|store| store.backup.size);
+        let capacity = sizes.fold(Size::of_bytes(0), Size::saturating_add);
         let mut archived = stores.iter();
-        let server = archived.find(|store| matches!(store.copied.means, Means::Archive(_)));
-        let data = backups.data.as_ref().filter(|set| set.value > room);
+        let server = archived.find(|store| matches!(store.backup.means, Means::Archive(_)));
+        let data = backups.data.as_ref().filter(|set| set.value > capacity);
         let (Some(data), Some(server)) = (data, server) else {
             continue;
         };
-        let others = room.saturating_sub(server.copied.size);
+        let others = capacity.saturating_sub(server.backup.size);
         let wanted = data
             .value
             .saturating_sub(others)
             .saturating_mul(2)
             .rounded();
         report.push(
-            FITS.warning(format!(
-                "the data is larger than the volumes of {}",
-                ticked(stores.iter().map(|store| store.name))
-            ))
-            .primary(data.origin.clone(), format!("{} of data", data.value))
-            .secondary(
-                server.origin.clone(),
-                format!("`{}` is planned with {}", server.name, server.copied.size),
-            )
-            .help(format!(
-                "write `.disk(\"{wanted}\")` on `{}`, which leaves room for WAL and a restore",
-                server.name
-            )),
+            DATA_FITS
+                .warning(format!(
+                    "the data is larger than the volumes of {}",
+                    ticked(stores.iter().map(|store| store.name))
+                ))
+                .primary(data.origin.clone(), format!("{} of data", data.value))
+                .secondary(
+                    server.origin.clone(),
+                    format!("`{}` is planned with {}", server.name, server.backup.size),
+                )
+                .help(format!(
+                    "write `.disk(\"{wanted}\")` on `{}`, which leaves room for WAL and a restore",
+                    server.name
+                )),
         );
     }
 }

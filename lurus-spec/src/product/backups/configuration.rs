@@ -4,7 +4,7 @@
 
 use serde::Serialize;
 
-use crate::component::{Archived, Copier, Means};
+use crate::component::{Copier, Means, WalArchiveGroup};
 use crate::literal::{Duration, Name};
 use crate::localization::Words;
 use crate::plan::{Body, ConfigFile, Cost, KeyCost, Symbol};
@@ -71,7 +71,7 @@ impl Common<'_> {
         let archive = self.archive();
         let archive = archive.map(|text| lines("pgbackrest.conf".to_owned(), &text));
         let copiers = self.stores.iter().filter_map(|store| {
-            let Means::Program(copier) = &store.copied.means else {
+            let Means::Program(copier) = &store.backup.means else {
                 return None;
             };
             Some(lines(program_of(store.name, copier), &copier.text))
@@ -102,7 +102,7 @@ impl Common<'_> {
         let stores = self.stores.iter();
         let stores = stores.map(|store| (store.name.to_string(), self.store(store)));
         let offsite = Offsite::of(backups, &self.lowering.site);
-        let former = backups.former_bucket(&self.lowering.site);
+        let previous = backups.import_bucket(&self.lowering.site);
         map([
             ("cluster", Node::str(cluster.as_str())),
             ("target", Node::str(self.lowering.target())),
@@ -114,12 +114,15 @@ impl Common<'_> {
             ("s3_uri_style", uri_style),
             ("stores", map(stores)),
         ])
-        .with_some("offsite", offsite.map(|own| own.settings()))
-        .with_some("formerly_s3", former.map(Bucket::settings))
+        .with_some(
+            "offsite",
+            offsite.map(|offsite_config| offsite_config.settings()),
+        )
+        .with_some("formerly_s3", previous.map(Bucket::settings))
     }
 
     fn store(&self, store: &Store<'_>) -> Node {
-        match &store.copied.means {
+        match &store.backup.means {
             Means::Archive(archives) => {
                 let archives = archives.iter();
                 let archives = archives.map(|archived| archived.group.to_string());
@@ -135,7 +138,7 @@ impl Common<'_> {
         let archives = self
             .stores
             .iter()
-            .flat_map(|store| match &store.copied.means {
+            .flat_map(|store| match &store.backup.means {
                 Means::Archive(groups) => groups.as_slice(),
                 Means::Program(_) => &[],
             });
@@ -180,8 +183,8 @@ impl Common<'_> {
         wanted.min(host.map_or(0, |host| host.cores)).max(2)
     }
 
-    fn stanza(&self, archived: &Archived) -> Stanza {
-        let Archived {
+    fn stanza(&self, archived: &WalArchiveGroup) -> Stanza {
+        let WalArchiveGroup {
             group,
             files,
             sql,

@@ -5,8 +5,8 @@
 use std::collections::BTreeSet;
 
 use crate::component::{
-    Archived, Call, Copier, Declaration, EndpointRef, Group, GroupMember, Means, More, Need,
-    SecretDeclaration, Site, Survival, Value, place_on,
+    Copier, Declaration, EndpointRef, Group, GroupMember, Means, Need, OutboundConnection,
+    ScaleOut, SecretDeclaration, Site, Survival, Value, WalArchiveGroup, place_on,
 };
 use crate::literal::{Name, Port, Size};
 use crate::localization::Words;
@@ -28,7 +28,7 @@ pub(super) fn declare(backups: &Backups, site: &Site<'_>) -> Declaration {
     .map(|(name, port)| (name.into(), port.value, port.origin));
     let repository = Group {
         ready: Some(probe(METRICS, "/metrics")),
-        more: More::Never,
+        scale_out: ScaleOut::Never,
         ..Group::new(name.clone(), backups.one(site, name, MEMORY, &ports))
     };
     let survival = Survival::any(
@@ -94,14 +94,14 @@ pub(super) fn declare(backups: &Backups, site: &Site<'_>) -> Declaration {
 /// What the groups of a store connect to: a group, and an endpoint.
 fn connections(
     backups: &Backups,
-    Store { name, copied, .. }: &Store<'_>,
+    Store { name, backup, .. }: &Store<'_>,
 ) -> Vec<(Name, EndpointRef)> {
-    let copies = backups.copies_of(name);
-    match &copied.means {
+    let copies = backups.backup_task(name);
+    match &backup.means {
         // The repository begins a backup itself when there is none, or when a part of the log is missing.
         Means::Archive(groups) => {
             let from = [&backups.meta.name.value, &copies];
-            let files = |Archived { group, files, .. }: &Archived| EndpointRef {
+            let files = |WalArchiveGroup { group, files, .. }: &WalArchiveGroup| EndpointRef {
                 component: (*name).clone(),
                 endpoint: archive::endpoint_of(name, group, files),
             };
@@ -115,7 +115,7 @@ fn connections(
         Means::Program(Copier { env, .. }) => {
             let endpoints = env.iter().flat_map(|(_, value)| Value::endpoints(value));
             let endpoints: BTreeSet<&EndpointRef> = endpoints.collect();
-            let tries = backups.tries_of(name);
+            let tries = backups.restore_test_task(name);
             let each = [copies, tries].into_iter().flat_map(|from| {
                 let endpoints = endpoints.iter();
                 endpoints.map(move |endpoint| (from.clone(), (*endpoint).clone()))
@@ -142,8 +142,11 @@ impl Backups {
         let base = base_of(site, store.name);
         let own = base.built != IMAGE && self.meta.image.is_none();
         [
-            (self.copies_of(store.name), MEMORY),
-            (self.tries_of(store.name), self.memory_to_try(store)),
+            (self.backup_task(store.name), MEMORY),
+            (
+                self.restore_test_task(store.name),
+                self.memory_to_try(store),
+            ),
         ]
         .map(|(name, memory)| {
             let mut members = self.one(site, &name, memory, &[]);
@@ -153,7 +156,7 @@ impl Backups {
             Group {
                 task: true,
                 scheduled: true,
-                more: More::Never,
+                scale_out: ScaleOut::Never,
                 image: own.then_some(base.built),
                 ..Group::new(name, members)
             }
@@ -192,12 +195,12 @@ impl Backups {
     }
 
     /// Connections to the bucket, from everything that keeps or reads copies.
-    fn calls(&self, site: &Site<'_>, groups: &[Group]) -> Vec<Call> {
-        let place = self.bucket_of_s3_key(site).and_then(Bucket::place);
+    fn calls(&self, site: &Site<'_>, groups: &[Group]) -> Vec<OutboundConnection> {
+        let place = self.bucket_of_s3_key(site).and_then(Bucket::endpoint);
         let Some((to, port)) = place else {
             return Vec::new();
         };
-        let call = |group: &Group| Call {
+        let call = |group: &Group| OutboundConnection {
             group: group.name.clone(),
             to: to.clone(),
             port,

@@ -10,21 +10,21 @@ pub(super) fn describe(backups: &Backups, details: &mut Details) {
     let backup = backups.schedule_or_default().value.longest_pause();
     let test = backups.restore_tests_or_default().value.longest_pause();
     for store in &backups.of {
-        let mut own = details.about(&store.value, Kind::Recovery);
+        let mut writer = details.about(&store.value, Kind::Recovery);
         let keep = backups.keep_or_default().value;
-        own.ensures(&format!("backup retention >= {keep}"));
-        own.ensures(&format!("backup interval <= {backup}"));
-        own.ensures(&format!("restore test interval <= {test}"));
+        writer.ensures(&format!("backup retention >= {keep}"));
+        writer.ensures(&format!("backup interval <= {backup}"));
+        writer.ensures(&format!("restore test interval <= {test}"));
         if let Some(bucket) = &backups.s3 {
-            own.ensures(&format!("backup bucket = {}", address(&bucket.value)));
+            writer.ensures(&format!("backup bucket = {}", address(&bucket.value)));
         }
         if let Some(bucket) = &backups.offsite {
             let keep = backups.offsite_keep_or_default().value;
             let months = backups.offsite_months_or_default().value;
-            own.ensures(&format!("off-site copy = {}", address(&bucket.value)));
-            own.ensures(&format!("off-site retention >= {keep}"));
+            writer.ensures(&format!("off-site copy = {}", address(&bucket.value)));
+            writer.ensures(&format!("off-site retention >= {keep}"));
             if months > 0 {
-                own.ensures(&format!("monthly off-site copies >= {months}"));
+                writer.ensures(&format!("monthly off-site copies >= {months}"));
             }
         }
     }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::component::{Archived, Client, Endpoint, EndpointRef, Lowering, Means, Promise};
+use crate::component::{Client, Endpoint, EndpointRef, Lowering, Means, Promise, WalArchiveGroup};
 use crate::literal::{AbsPath, EnvName, HostName, Name, Size};
 use crate::localization::Words;
 use crate::markdown::Markdown;
@@ -43,7 +43,7 @@ pub(super) struct StoreLayout<'a> {
     /// The users that may hold its data in memory, also behind a proxy.
     pub(super) clients: Vec<Client<'a>>,
     pub(super) needed: Vec<&'a Name>,
-    pub(super) in_front: Vec<&'a Name>,
+    pub(super) proxies: Vec<&'a Name>,
     /// What can be restored singly, such as `keys`.
     pub(super) parts: Option<Words>,
     pub(super) is_on_one_host: bool,
@@ -70,7 +70,7 @@ impl<'a> Layout<'a> {
         let stores = backups.stores(&lowering.site);
         let repository = lowering.members(&backups.meta.name.value).first();
         let repository = repository.filter(|_| !stores.is_empty())?;
-        let around = Around { backups, lowering };
+        let around = RelatedComponents { backups, lowering };
         let place = backups.passphrase_stored.as_ref();
         let place = place.map(|set| Markdown::text(&set.value).to_string());
         // The backup task of a store named `offsite` has the same group, but no numbered member.
@@ -121,7 +121,7 @@ impl StoreLayout<'_> {
 }
 
 /// The components around a store.
-struct Around<'a> {
+struct RelatedComponents<'a> {
     backups: &'a Backups,
     lowering: &'a Lowering<'a>,
 }
@@ -131,15 +131,15 @@ fn names<'m>(members: impl IntoIterator<Item = &'m Member>) -> Vec<&'m Name> {
     members.map(|member| &member.name).collect()
 }
 
-impl<'a> Around<'a> {
+impl<'a> RelatedComponents<'a> {
     fn layout(&self, store: &Store<'a>) -> StoreLayout<'a> {
         let name = store.name;
         let mut all = self.lowering.site.described.components.iter();
         let component = all.find(|component| component.meta().name.value == *name);
         StoreLayout {
             name,
-            backup: self.backups.copies_of(name),
-            restore_test: self.backups.tries_of(name),
+            backup: self.backups.backup_task(name),
+            restore_test: self.backups.restore_test_task(name),
             members: names(self.lowering.members(name)),
             groups: self.groups(store),
             tasks: self.tasks(store),
@@ -147,15 +147,15 @@ impl<'a> Around<'a> {
             users: self.users(store),
             clients: self.lowering.clients(name),
             needed: self.needed(store),
-            in_front: self.in_front(store),
-            parts: component.and_then(|component| component.comes_back_alone()),
+            proxies: self.proxies(store),
+            parts: component.and_then(|component| component.partial_restore_unit()),
             is_on_one_host: self.is_on_one_host(store),
         }
     }
 
     /// The groups of servers of PostgreSQL, each with an archive of its own; empty if a program copies the store.
     fn groups(&self, store: &Store<'_>) -> Vec<Group<'a>> {
-        let Means::Archive(archives) = &store.copied.means else {
+        let Means::Archive(archives) = &store.backup.means else {
             return Vec::new();
         };
         let primary = EndpointRef {
@@ -163,10 +163,10 @@ impl<'a> Around<'a> {
             endpoint: PRIMARY.into(),
         };
         let primary = self.lowering.endpoint(&primary);
-        let held = primary.and_then(|primary| primary.held.as_ref());
+        let held = primary.and_then(|primary| primary.role_holder.as_ref());
         let is_platform = matches!(held, Some(RoleHolder::Lock(_)));
         let primary = primary.and_then(Endpoint::holder);
-        let group = |(number, archive): (usize, &Archived)| {
+        let group = |(number, archive): (usize, &WalArchiveGroup)| {
             let members = self.lowering.members(&archive.group);
             let named = members.iter().find(|member| Some(&member.name) == primary);
             let first = named.or(members.first())?;
@@ -192,7 +192,7 @@ impl<'a> Around<'a> {
             let hosts: BTreeSet<&HostName> = members.map(|member| &member.host).collect();
             hosts.len() == 1
         };
-        match &store.copied.means {
+        match &store.backup.means {
             Means::Archive(archives) => archives.iter().any(|archive| is_on_one(&archive.group)),
             Means::Program(_) => is_on_one(store.name),
         }
@@ -250,14 +250,15 @@ impl<'a> Around<'a> {
     }
 
     /// The members through which clients reach a store.
-    fn in_front(&self, store: &Store<'_>) -> Vec<&'a Name> {
+    fn proxies(&self, store: &Store<'_>) -> Vec<&'a Name> {
         let mut groups: Vec<&Name> = Vec::new();
         for (_, declared) in self.lowering.declarations() {
             let fronts = declared.fronts.iter();
             let fronts = fronts.map(|front| (&front.endpoint, &front.group));
             let endpoints = declared.endpoints.iter();
-            let pools =
-                endpoints.filter_map(|own| Some((own.behind.as_ref()?, Endpoint::group(own)?.0)));
+            let pools = endpoints.filter_map(|endpoint| {
+                Some((endpoint.behind.as_ref()?, Endpoint::group(endpoint)?.0))
+            });
             for (behind, group) in fronts.chain(pools) {
                 if behind.component == *store.name && !groups.contains(&group) {
                     groups.push(group);

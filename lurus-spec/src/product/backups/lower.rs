@@ -43,7 +43,9 @@ pub(super) fn lower(backups: &Backups, lowering: &Lowering<'_>) -> Vec<Workload>
         workloads.extend(common.tasks(store));
         workloads.extend(common.volume_server(store));
     }
-    workloads.extend(Offsite::of(backups, &lowering.site).map(|own| own.workload(&common)));
+    workloads.extend(
+        Offsite::of(backups, &lowering.site).map(|offsite_config| offsite_config.workload(&common)),
+    );
     workloads
 }
 
@@ -93,7 +95,7 @@ impl Common<'_> {
     fn tasks(&self, store: &Store<'_>) -> [Workload; 2] {
         let backups = self.backups;
         let name = store.name;
-        let (copies, tries) = (backups.copies_of(name), backups.tries_of(name));
+        let (copies, tries) = (backups.backup_task(name), backups.restore_test_task(name));
         let copying = Words::new(format!("backs up {name}"), format!("备份 {name} 的数据"));
         let trying = Words::new(
             format!(
@@ -105,7 +107,7 @@ impl Common<'_> {
         [
             Workload {
                 before_first_run: Some(format!("{name} has no backup yet")),
-                has_automatic_first_run: matches!(store.copied.means, Means::Archive(_)),
+                has_automatic_first_run: matches!(store.backup.means, Means::Archive(_)),
                 ..self.task(store, &copies, copying, MEMORY, "copy", schedule)
             },
             self.task(
@@ -129,9 +131,9 @@ impl Common<'_> {
         schedule: Schedule,
     ) -> Workload {
         let base = base_of(&self.lowering.site, store.name);
-        let words = [PROGRAM_OF_TASKS, word, store.name.as_str()];
-        let mut workload = self.workload(group, summary, memory, base, &words);
-        let mut env: BTreeMap<EnvName, Text> = match &store.copied.means {
+        let args = [PROGRAM_OF_TASKS, word, store.name.as_str()];
+        let mut workload = self.workload(group, summary, memory, base, &args);
+        let mut env: BTreeMap<EnvName, Text> = match &store.backup.means {
             Means::Archive(_) => BTreeMap::new(),
             Means::Program(Copier { env, .. }) => {
                 let variables = env.iter();
@@ -165,7 +167,7 @@ impl Common<'_> {
         summary: Words,
         memory: Size,
         base: &Base,
-        words: &[&str],
+        args: &[&str],
     ) -> Workload {
         let meta = &self.backups.meta;
         let workload = self
@@ -184,7 +186,7 @@ impl Common<'_> {
             user: Some("postgres".to_owned()),
             command: ["python3"]
                 .iter()
-                .chain(words)
+                .chain(args)
                 .map(|word| Text::literal(word))
                 .collect(),
             env: self.env(),
@@ -212,8 +214,8 @@ impl Common<'_> {
                 ("PGBACKREST_REPO1_S3_KEY_SECRET", secret("s3-key-secret")),
             ]
         });
-        let former = self.backups.former_bucket(&self.lowering.site);
-        let of_former = former.into_iter().flat_map(|_| {
+        let previous = self.backups.import_bucket(&self.lowering.site);
+        let of_former = previous.into_iter().flat_map(|_| {
             [
                 ("FORMER_KEY", secret("s3-key")),
                 ("FORMER_KEY_SECRET", secret("s3-key-secret")),

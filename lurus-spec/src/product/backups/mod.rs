@@ -44,7 +44,7 @@ use crate::model::{
     Refused, Setting,
 };
 use crate::plan::{
-    Comparison, Details, Procedure, Rotation, Runs, Schedule, Workload, has_token_characters,
+    Details, DriftCheck, Procedure, Rotation, Schedule, TaskRuns, Workload, has_token_characters,
 };
 use crate::product::postgres::{Base, CITUS, Citus, POSTGRES};
 use crate::report::Origin;
@@ -53,7 +53,7 @@ use offsite::Offsite;
 
 pub use bucket::{Bucket, BucketName, Region, StoreUrl};
 pub(crate) use check::RULES;
-pub(super) use offsite::check::own_addresses;
+pub(super) use offsite::check::check_external_addresses;
 
 literal! {
     /// Where the backup passphrase is stored, in one line of your own words.
@@ -61,10 +61,10 @@ literal! {
     /// Good: `the safe of the operations team`. Bad: the empty text, a text with a line break.
     ///
     /// Exists because the runbook prints it within a sentence.
-    pub struct PassPlace(check_place);
+    pub struct PassPlace(check_location);
 }
 
-fn check_place(text: &str) -> Result<(), LiteralError> {
+fn check_location(text: &str) -> Result<(), LiteralError> {
     let fits =
         !text.trim().is_empty() && !text.contains(char::is_control) && !has_token_characters(text);
     if fits {
@@ -231,7 +231,7 @@ struct Store<'a> {
     name: &'a Name,
     /// Where the description asks for it.
     origin: &'a Origin,
-    copied: Copied,
+    backup: Copied,
     /// The volumes that `copied` reads, if it is a service.
     files: Option<Files>,
 }
@@ -255,7 +255,7 @@ impl Backups {
     #[track_caller]
     #[must_use = "a setter returns the component that it changed"]
     pub fn offsite(mut self, bucket: Bucket) -> Self {
-        let new = Setting::new(bucket.given_to("offsite"), Origin::caller());
+        let new = Setting::new(bucket.for_option("offsite"), Origin::caller());
         let help =
             "remove one, and let the provider replicate the bucket if you need a further copy";
         self.meta.set_once("offsite", &mut self.offsite, new, help);
@@ -266,7 +266,7 @@ impl Backups {
     #[track_caller]
     #[must_use = "a setter returns the component that it changed"]
     pub fn formerly_s3(mut self, bucket: Bucket) -> Self {
-        let new = Setting::new(bucket.given_to("formerly_s3"), Origin::caller());
+        let new = Setting::new(bucket.for_option("formerly_s3"), Origin::caller());
         let help = "name only the bucket that has the backups now";
         self.meta
             .set_once("formerly_s3", &mut self.formerly_s3, new, help);
@@ -286,15 +286,18 @@ impl Backups {
         let mut seen = BTreeSet::new();
         let once = self.of.iter().filter(|set| seen.insert(&set.value));
         let stores = once.filter_map(|set| {
-            let (copied, files) = match site.data_of(&set.value)? {
-                Data::Copied(copied) => (copied, None),
-                Data::Files(files) => (volumes::copied(self, &set.value, &files), Some(files)),
+            let (backup, files) = match site.data_of(&set.value)? {
+                Data::Copied(backup) => (backup, None),
+                Data::Files(files) => (
+                    volumes::volume_backup(self, &set.value, &files),
+                    Some(files),
+                ),
                 Data::WithoutBackup(_) | Data::Expendable(_) => return None,
             };
             Some(Store {
                 name: &set.value,
                 origin: &set.origin,
-                copied,
+                backup,
                 files,
             })
         });
@@ -308,49 +311,49 @@ impl Backups {
     }
 
     /// The bucket whose backups are imported.
-    fn former_bucket(&self, site: &Site<'_>) -> Option<&Bucket> {
+    fn import_bucket(&self, site: &Site<'_>) -> Option<&Bucket> {
         let bucket = self.formerly_s3.as_ref().map(|set| &set.value);
         bucket.filter(|_| site.is_production())
     }
 
     /// The bucket whose key is in the secrets `s3-key` and `s3-key-secret`.
     fn bucket_of_s3_key(&self, site: &Site<'_>) -> Option<&Bucket> {
-        self.bucket(site).or_else(|| self.former_bucket(site))
+        self.bucket(site).or_else(|| self.import_bucket(site))
     }
 
     /// The most full backups, and the most days of changes, that the repository has between two runs.
     fn retained(&self, site: &Site<'_>) -> (u64, u64) {
-        let kept = common::days(self.keep_or_default().value);
+        let retention = common::days(self.keep_or_default().value);
         // A full backup is made only when a backup is due.
         let pause = self.schedule_or_default().value.longest_pause();
         let full = common::days(self.full_or_default().value.max(pause));
         let stores = self.stores(site);
-        let mut means = stores.iter().map(|store| &store.copied.means);
+        let mut means = stores.iter().map(|store| &store.backup.means);
         let has_wal = means.any(|means| matches!(means, Means::Archive(_)));
         // The oldest point in time needs the full backup before it.
         (
-            kept.div_ceil(full) + 1,
-            if has_wal { kept + full } else { kept },
+            retention.div_ceil(full) + 1,
+            if has_wal { retention + full } else { retention },
         )
     }
 
     /// The task that makes backups of a store.
-    fn copies_of(&self, store: &Name) -> Name {
+    fn backup_task(&self, store: &Name) -> Name {
         self.meta.derive(store.as_str())
     }
 
     /// The task that tries the newest backup of a store.
-    fn tries_of(&self, store: &Name) -> Name {
+    fn restore_test_task(&self, store: &Name) -> Name {
         self.meta.derive(&format!("{store}-try"))
     }
 
     /// Runs that end before the next one is due, and have four times as long as the data should take.
-    fn runs(&self, schedule: Schedule) -> Runs {
+    fn runs(&self, schedule: Schedule) -> TaskRuns {
         const SHORTEST: Duration = Duration::minutes(120);
         let expected = Promise::time_for(self.data_or_default().value).as_millis();
         let patient = Duration::millis(expected.saturating_mul(4)).max(SHORTEST);
         let longest = patient.min(schedule.shortest_pause());
-        Runs::new(schedule, Some(longest))
+        TaskRuns::new(schedule, Some(longest))
     }
 
     /// The host that keeps the copies.
@@ -360,12 +363,12 @@ impl Backups {
 
     /// The memory of a restore test. Some servers hold all of their data in it, and take more than its size: up to 12 % was measured with
     /// Redis after it had read a file.
-    fn memory_to_try(&self, Store { copied, files, .. }: &Store<'_>) -> Size {
-        match copied.means {
+    fn memory_to_try(&self, Store { backup, files, .. }: &Store<'_>) -> Size {
+        match backup.means {
             Means::Archive(_) => MEMORY_TO_TRY,
             Means::Program(_) if files.is_some() => MEMORY,
             Means::Program(_) => {
-                let data = self.data_or_default().value.min(copied.size);
+                let data = self.data_or_default().value.min(backup.size);
                 let more = Size::of_bytes(data.bytes() / 4);
                 MEMORY.saturating_add(data).saturating_add(more)
             }
@@ -423,15 +426,15 @@ impl Component for Backups {
         self.of.iter().map(|set| &set.value).collect()
     }
 
-    fn promises(&self, site: &Site<'_>, store: &Name) -> Option<Promise> {
+    fn recovery_objectives(&self, site: &Site<'_>, store: &Name) -> Option<Promise> {
         let mut stores = self.stores(site).into_iter();
-        let copied = stores.find(|known| known.name == store)?.copied;
+        let copied = stores.find(|known| known.name == store)?.backup;
         let (losing, decided_by) = match copied.means {
             Means::Archive(_) => (self.archives_or_default(), "archives"),
             Means::Program(_) => {
                 let (schedule, origin) = self.schedule_or_default().into_parts();
                 let pause = schedule.longest_pause();
-                let run = self.runs(schedule).longest;
+                let run = self.runs(schedule).timeout;
                 let longest = Duration::secs(pause.as_secs().saturating_add(run.as_secs()));
                 (Setting::new(longest, origin), "schedule")
             }
@@ -439,7 +442,7 @@ impl Component for Backups {
         Some(Promise {
             losing,
             decided_by,
-            back_within: Promise::time_for(self.data.as_ref().map_or(copied.size, |set| set.value)),
+            rto: Promise::time_for(self.data.as_ref().map_or(copied.size, |set| set.value)),
             hosts: match self.s3.as_ref().or(self.offsite.as_ref()) {
                 Some(_) => Vec::new(),
                 None => self.host().into_iter().collect(),
@@ -455,21 +458,21 @@ impl Component for Backups {
         self.survives_break_in.is_some()
     }
 
-    fn promises_offsite(&self, site: &Site<'_>, store: &Name) -> Option<Promise> {
+    fn offsite_objectives(&self, site: &Site<'_>, store: &Name) -> Option<Promise> {
         self.offsite.as_ref()?;
-        let mut promise = self.promises(site, store)?;
+        let mut promise = self.recovery_objectives(site, store)?;
         let mut stores = self.stores(site).into_iter();
-        let copied = stores.find(|known| known.name == store)?.copied;
+        let copied = stores.find(|known| known.name == store)?.backup;
         let upload = match copied.means {
             Means::Archive(_) => offsite::WAL_DELAY,
-            Means::Program(_) => self.runs(self.schedule_or_default().value).longest,
+            Means::Program(_) => self.runs(self.schedule_or_default().value).timeout,
         };
         let losing = promise.losing.value.as_secs();
         promise.losing.value = Duration::secs(losing.saturating_add(upload.as_secs()));
         // At worst, the whole repository is downloaded, and then the data is restored from it.
         let (backups, days) = self.retained(site);
         let changes = self.changes_or_default().value.saturating_mul(days);
-        promise.back_within = Promise::time_for(match &self.data {
+        promise.rto = Promise::time_for(match &self.data {
             Some(data) => data
                 .value
                 .saturating_mul(backups + 1)
@@ -479,9 +482,14 @@ impl Component for Backups {
         Some(promise)
     }
 
-    fn takes_turns(&self, site: &Site<'_>) -> Vec<Vec<Name>> {
+    fn exclusive_groups(&self, site: &Site<'_>) -> Vec<Vec<Name>> {
         let stores = self.stores(site).into_iter();
-        let tasks = stores.map(|store| vec![self.copies_of(store.name), self.tries_of(store.name)]);
+        let tasks = stores.map(|store| {
+            vec![
+                self.backup_task(store.name),
+                self.restore_test_task(store.name),
+            ]
+        });
         tasks.collect()
     }
 
@@ -505,7 +513,7 @@ impl Component for Backups {
         procedures
     }
 
-    fn comparisons(&self, lowering: &Lowering<'_>) -> Vec<Comparison> {
+    fn comparisons(&self, lowering: &Lowering<'_>) -> Vec<DriftCheck> {
         changes::comparisons(self, lowering)
     }
 

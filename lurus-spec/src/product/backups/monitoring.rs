@@ -50,7 +50,7 @@ pub(super) fn declare(
     }
     let longest = backups.runs(backups.schedule_or_default().value);
     let pause = longest.schedule.longest_pause().as_secs();
-    let between = Duration::secs(pause.saturating_add(longest.longest.as_secs()));
+    let between = Duration::secs(pause.saturating_add(longest.timeout.as_secs()));
     rules = lost(rules, "RestoreTestMissedRpo", &copied, between);
     if !sending.is_empty() {
         let longest = backups.archives_or_default().value;
@@ -172,7 +172,7 @@ fn runs(rules: RuleGroup, backups: &Backups, store: &Name) -> RuleGroup {
                 Severity::Warning,
                 // Long enough for the first one after a deployment.
                 Duration::minutes(60),
-                late("backup_last_success_timestamp_seconds", copies.late),
+                late("backup_last_success_timestamp_seconds", copies.overdue_after),
             )
             .says(
                 "{{ $labels.store }} has no recent backup",
@@ -181,7 +181,7 @@ fn runs(rules: RuleGroup, backups: &Backups, store: &Name) -> RuleGroup {
                     copies.schedule
                 ),
             )
-            .fires(&[(&made, &old(copies.late.as_secs() + 1))], labels)
+            .fires(&[(&made, &old(copies.overdue_after.as_secs() + 1))], labels)
             .silent(&[(&made, NEW)]),
         )
         .alert(
@@ -204,7 +204,7 @@ fn runs(rules: RuleGroup, backups: &Backups, store: &Name) -> RuleGroup {
                 "RestoreTestOverdue",
                 Severity::Warning,
                 Duration::minutes(60),
-                late("backup_last_proven_restore_timestamp_seconds", tries.late),
+                late("backup_last_proven_restore_timestamp_seconds", tries.overdue_after),
             )
             .says(
                 "the last restore test of {{ $labels.store }} failed or did not start",
@@ -213,7 +213,7 @@ fn runs(rules: RuleGroup, backups: &Backups, store: &Name) -> RuleGroup {
                     tries.schedule
                 ),
             )
-            .fires(&[(&proven, &old(tries.late.as_secs() + 1))], labels)
+            .fires(&[(&proven, &old(tries.overdue_after.as_secs() + 1))], labels)
             .silent(&[(&proven, NEW)]),
         )
         .alert(

@@ -12,12 +12,14 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use crate::component::{Call, Declaration, Group, Lowering, More, SecretDeclaration, Site};
+use crate::component::{
+    Declaration, Group, Lowering, OutboundConnection, ScaleOut, SecretDeclaration, Site,
+};
 use crate::literal::{Duration, Name, Size};
 use crate::localization::Words;
 use crate::plan::automation::Preflight;
 use crate::plan::{
-    Comparison, ConfigDir, Details, Internal, Procedure, Rotation, RotationStep, Symbol, Text,
+    ConfigDir, Details, DriftCheck, Internal, Procedure, Rotation, RotationStep, Symbol, Text,
     Workload, checked, runbook,
 };
 use crate::product::backups::bucket::Provider;
@@ -101,15 +103,17 @@ impl<'a> Offsite<'a> {
         let meta = &self.backups.meta;
         let members = self.backups.one(site, &self.group, MEMORY, &[]);
         declaration.groups.push(Group {
-            more: More::Never,
+            scale_out: ScaleOut::Never,
             ..Group::new(self.group.clone(), members)
         });
-        let buckets = [Some(self.bucket), self.backups.former_bucket(site)];
-        let mut places = Vec::from_iter(buckets.into_iter().flatten().filter_map(Bucket::place));
+        let buckets = [Some(self.bucket), self.backups.import_bucket(site)];
+        let mut places = Vec::from_iter(buckets.into_iter().flatten().filter_map(Bucket::endpoint));
         places.dedup();
         for (to, port) in places {
             let group = self.group.clone();
-            declaration.calls.push(Call { group, to, port });
+            declaration
+                .calls
+                .push(OutboundConnection { group, to, port });
         }
         let purposes = [
             Words::new(
@@ -140,8 +144,8 @@ impl<'a> Offsite<'a> {
             "copies the backups and the WAL to the off-site bucket",
             "把备份和 WAL 复制到异地存储桶",
         );
-        let words = [PROGRAM, "serve"];
-        let mut workload = common.workload(&self.group, summary, MEMORY, &POSTGRES, &words);
+        let args = [PROGRAM, "serve"];
+        let mut workload = common.workload(&self.group, summary, MEMORY, &POSTGRES, &args);
         // It never connects to PostgreSQL.
         for (variable, _) in link_variables(&meta.name.value) {
             workload.env.retain(|name, _| name.as_str() != variable);
@@ -187,7 +191,7 @@ impl<'a> Offsite<'a> {
             "folder": lowering.site.folder,
             "days": days(backups.offsite_keep_or_default().value),
             "months": self.months(),
-            "restore_tests": Vec::from_iter(stores.iter().map(|store| backups.tries_of(store.name))),
+            "restore_tests": Vec::from_iter(stores.iter().map(|store| backups.restore_test_task(store.name))),
             "key": backups.meta.secret(KEY[0].1).env_name(),
             "key_secret": backups.meta.secret(KEY[1].1).env_name(),
             "pass": backups.meta.secret("pass").env_name(),
@@ -206,8 +210,8 @@ impl<'a> Offsite<'a> {
         }
     }
 
-    pub(super) fn comparison(&self, lowering: &Lowering<'_>) -> Comparison {
-        Comparison {
+    pub(super) fn comparison(&self, lowering: &Lowering<'_>) -> DriftCheck {
+        DriftCheck {
             what: Words::new("the off-site copy", "异地副本"),
             members: self.members(lowering),
             command: command("compare"),
@@ -215,8 +219,8 @@ impl<'a> Offsite<'a> {
     }
 
     /// Comes first in a rotation of the passphrase, which changes nothing if the bucket does not answer.
-    pub(super) fn keep_passphrase(&self, lowering: &Lowering<'_>) -> RotationStep {
-        RotationStep::Tell {
+    pub(super) fn store_passphrase(&self, lowering: &Lowering<'_>) -> RotationStep {
+        RotationStep::Exec {
             says: Words::new(
                 "Keep the old passphrase for the off-site copies, encrypted with the new one",
                 "用新口令加密旧口令并保存，供异地副本使用",
@@ -233,7 +237,7 @@ impl<'a> Offsite<'a> {
                 "The key of the off-site bucket is in two secrets. Create a new key with the same rights, add it to the bucket policy if that names keys, rotate both secrets together, and then delete the old key. Only the off-site copy waits meanwhile.",
                 "异地存储桶的密钥由两个密钥项组成。请创建权限相同的新密钥（如果存储桶策略按密钥授权，请把新密钥加入其中），同时更换两项，然后删除旧密钥。期间只有异地副本会暂停。",
             ),
-            turns: vec![RotationStep::Recreate {
+            steps: vec![RotationStep::Recreate {
                 says: Words::new(
                     "Give the new key to the off-site container",
                     "把新密钥交给异地副本容器",

@@ -13,9 +13,9 @@ use crate::product::postgres::{archive, sizes_of};
 const ENGLISH: &str = include_str!("runbook.md.hbs");
 
 /// A command of the program that keeps the backups.
-pub(super) fn program<'a>(words: impl IntoIterator<Item = &'a str>) -> Vec<&'a str> {
+pub(super) fn program<'a>(args: impl IntoIterator<Item = &'a str>) -> Vec<&'a str> {
     let program = ["python3", PROGRAM_OF_TASKS].into_iter();
-    program.chain(words).collect()
+    program.chain(args).collect()
 }
 
 pub(super) fn operations(backups: &Backups, lowering: &Lowering<'_>) -> Vec<Procedure> {
@@ -23,9 +23,9 @@ pub(super) fn operations(backups: &Backups, lowering: &Lowering<'_>) -> Vec<Proc
         return Vec::new();
     };
     let chinese = include_str!("runbook.zh.md.hbs");
-    let written = runbook(ENGLISH, chinese, &data(backups, lowering, &layout)).into_iter();
+    let runbook_text = runbook(ENGLISH, chinese, &data(backups, lowering, &layout)).into_iter();
     let (of_hosts, mut all): (Vec<_>, Vec<_>) =
-        written.partition(|procedure| procedure.kind == ProcedureKind::Recovery);
+        runbook_text.partition(|procedure| procedure.kind == ProcedureKind::Recovery);
     let of_stores = restore::of_stores(&layout).into_iter();
     all.extend(of_stores.map(|restore| restore.procedure));
     all.extend(of_hosts);

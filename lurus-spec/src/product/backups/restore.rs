@@ -40,7 +40,7 @@ pub(super) fn of_stores(layout: &Layout<'_>) -> Vec<Restore> {
         if let [group] = &store.groups[..] {
             all.extend(partial::restores(layout, store, group));
         }
-        all.push(postgres::all_wrong(layout, store));
+        all.push(postgres::full_restore(layout, store));
     }
     all
 }
@@ -67,19 +67,19 @@ impl Restore {
     }
 
     /// Adds a step that only the runbook has.
-    fn by_hand(&mut self, instruction: Instruction) {
+    fn manual_step(&mut self, instruction: Instruction) {
         self.procedure.steps.push(instruction);
     }
 
     /// Adds a step that the command runs and the runbook prints.
-    fn step(&mut self, says: Words, step: AutomatedStep) {
-        self.by_hand(manual(says, step.lines.clone()));
+    fn step(&mut self, description: Words, step: AutomatedStep) {
+        self.manual_step(manual(description, step.lines.clone()));
         self.automated([step]);
     }
 
     /// The same, for commands that print nothing when they succeed.
-    fn silent_step(&mut self, says: Words, step: AutomatedStep) {
-        self.by_hand(manual(says, step.lines.clone()).expect(""));
+    fn silent_step(&mut self, description: Words, step: AutomatedStep) {
+        self.manual_step(manual(description, step.lines.clone()).expect(""));
         self.automated([step]);
     }
 }

@@ -9,11 +9,11 @@ use serde_json::{Value as Json, json};
 use crate::check::check;
 use crate::component::Cluster;
 use crate::fixture::{
-    APP, DATA, NODES, codes, file, in_pods, on_one_engine, plan, started, with_images,
+    APP, DATA, NODES, codes, file, in_pods, on_single_host, plan, started, with_images,
 };
 use crate::literal::{EnvName, Name};
 use crate::model::{Described as _, ImageRef, Recovery};
-use crate::plan::{Act, Cost, Flow, Kind, RotationStep, checked};
+use crate::plan::{Cost, Flow, Kind, MemberAction, RotationStep, checked};
 use crate::product::backups::configuration::{Configuration, S3, Server, Stanza};
 use crate::product::backups::{Backups, Bucket};
 use crate::product::etcd::Etcd;
@@ -44,7 +44,7 @@ fn empty(patroni: &'static str) -> Cluster {
         ("postgres", "postgres:16.16-bookworm"),
         ("redis", "redis:7.2.17-alpine"),
     ]);
-    on_one_engine(Cluster::new("test", images).network(DATA))
+    on_single_host(Cluster::new("test", images).network(DATA))
         .trusts(APP)
         .trusts(DATA)
 }
@@ -56,7 +56,10 @@ fn backups() -> Backups {
 }
 
 /// PostgreSQL and a shelf, both of which are backed up by what a test makes of the backups.
-pub(super) fn whole(patroni: &'static str, change: impl FnOnce(Backups) -> Backups) -> Cluster {
+pub(super) fn full_cluster(
+    patroni: &'static str,
+    change: impl FnOnce(Backups) -> Backups,
+) -> Cluster {
     let mut cluster = empty(patroni);
     let etcd = cluster.add(Etcd::new("etcd").on(NODES));
     let pg = cluster.add(Patroni::new("pg").on(NODES).etcd(&etcd).database("orders"));
@@ -77,30 +80,30 @@ fn the_template_reads_what_it_is_given() {
         ..Configuration::default()
     };
     let template = include_str!("files/repository.conf.hbs");
-    let mistakes = check_against(template, &configuration);
-    assert!(mistakes.is_empty(), "{mistakes:?}");
+    let errors = check_against(template, &configuration);
+    assert!(errors.is_empty(), "{errors:?}");
 }
 
 #[test]
 fn sound_backups_have_no_findings() {
-    let found = codes(&whole(WITH, |backups| backups));
+    let found = codes(&full_cluster(WITH, |backups| backups));
     assert!(found.is_empty(), "{found:?}");
     let bucket = || Bucket::new("https://s3.example.com", "lurus-backups").region("eu-1");
-    let found = codes(&whole(WITH, |backups| backups.s3(bucket())));
+    let found = codes(&full_cluster(WITH, |backups| backups.s3(bucket())));
     assert!(found.is_empty(), "{found:?}");
 }
 
 #[test]
 fn what_cannot_be_copied_is_refused() {
     let missing = Shelf::new("elsewhere").reference();
-    let found = codes(&whole(WITH, |backups| backups.of(&missing)));
+    let found = codes(&full_cluster(WITH, |backups| backups.of(&missing)));
     assert_eq!(found, ["error L1301"]);
     // Its members write their own data, which is nothing to copy.
     let itself = backups().reference();
-    let found = codes(&whole(WITH, |backups| backups.of(&itself)));
+    let found = codes(&full_cluster(WITH, |backups| backups.of(&itself)));
     assert_eq!(found, ["error L1301"]);
     let shelf = Shelf::new("shelf").reference();
-    let found = codes(&whole(WITH, |backups| backups.of(&shelf)));
+    let found = codes(&full_cluster(WITH, |backups| backups.of(&shelf)));
     assert_eq!(found, ["error L1301"]);
 }
 
@@ -139,7 +142,7 @@ fn figures_that_cannot_hold_are_refused() {
         ("error L1304", |backups| backups.full("0s").keep("365d")),
     ];
     for (expected, change) in cases {
-        let found = codes(&whole(WITH, change)).join(", ");
+        let found = codes(&full_cluster(WITH, change)).join(", ");
         assert_eq!(found, expected);
     }
     let mut cluster = empty(WITH);
@@ -159,11 +162,11 @@ fn the_image_says_that_it_has_the_program() {
         "4.1.6-pg16-backrest",
     ] {
         let image = format!("ghcr.io/lurus/patroni:{tag}");
-        let found = codes(&whole(image.leak(), |backups| backups));
+        let found = codes(&full_cluster(image.leak(), |backups| backups));
         assert_eq!(found, ["error L1306"], "{tag}");
     }
     let half = "ghcr.io/lurus/patroni:4.1.6-pg16-backrest2.50";
-    let report = check(&whole(half, |backups| backups)).unwrap_err();
+    let report = check(&full_cluster(half, |backups| backups)).unwrap_err();
     let mut labels = report.iter().flat_map(|finding| &finding.labels);
     assert!(labels.any(|label| label.text.contains("write three numbers, as in `2.60.1`")));
 }
@@ -204,7 +207,7 @@ fn backups_have_an_image_of_their_own() {
         let nats = crate::product::nats::Nats::new("nats")
             .on(NODES)
             .stream(stream);
-        let mut cluster = whole(WITH, |backups| {
+        let mut cluster = full_cluster(WITH, |backups| {
             backups.of(&cache.reference()).of(&nats.reference())
         });
         cluster.add(cache);
@@ -222,12 +225,12 @@ fn backups_have_an_image_of_their_own() {
             let plan = plan(&cluster, "hosts");
             let workload = plan.workload(&checked(name)).expect(name);
             let build = workload.build.as_ref().expect("no registry has it");
-            (workload.image.to_string(), build.recipe.clone())
+            (workload.image.to_string(), build.dockerfile.clone())
         };
         assert_eq!(image("backups"), image("backups-shelf-try"));
         (image("pg"), image("backups"))
     };
-    let (members, (image, recipe)) = with("redis:7.2.17-alpine");
+    let (members, (image, dockerfile)) = with("redis:7.2.17-alpine");
     let own = "ghcr.io/lurus/patroni-backups:16.16-nats2.15.4-redis7.2.17-";
     assert!(image.starts_with(own), "{image}");
     for part in [
@@ -236,7 +239,7 @@ fn backups_have_an_image_of_their_own() {
         "COPY --from=redis:7.2.17-bookworm /usr/local/bin/redis-cli ",
         "COPY --from=nats:2.15.4 /nats-server ",
     ] {
-        assert!(recipe.contains(part), "{part}: {recipe}");
+        assert!(dockerfile.contains(part), "{part}: {dockerfile}");
     }
     let (same, (other, _)) = with("redis:7.2.18-alpine");
     assert_eq!(members, same);
@@ -247,10 +250,10 @@ fn backups_have_an_image_of_their_own() {
 #[test]
 fn members_and_backups_install_the_pinned_extension_release() {
     let patroni = "ghcr.io/lurus/patroni:4.1.6-pg16-backrest2.60.1-cron-timescaledb2.19.3";
-    let plan = plan(&whole(patroni, |backups| backups), "hosts");
+    let plan = plan(&full_cluster(patroni, |backups| backups), "hosts");
     for name in ["pg", "backups"] {
         let workload = plan.workload(&checked(name)).expect(name);
-        let dockerfile = &workload.build.as_ref().expect("a Dockerfile").recipe;
+        let dockerfile = &workload.build.as_ref().expect("a Dockerfile").dockerfile;
         for package in [
             " 'postgresql-16-timescaledb=2.19.3[+-]*[0-9]' ",
             " postgresql-16-cron ",
@@ -289,7 +292,7 @@ fn the_tools_of_redis_come_from_an_image_that_exists_and_run_on_the_base() {
     let dockerfile = |cluster| {
         let plan = plan(&cluster, "hosts");
         let workload = plan.workload(&checked("backups")).expect("a repository");
-        workload.build.clone().expect("a Dockerfile").recipe
+        workload.build.clone().expect("a Dockerfile").dockerfile
     };
     let newer = dockerfile(with("postgres:16.16-trixie", true));
     assert!(newer.contains("COPY --from=redis:8.4.0-trixie "), "{newer}");
@@ -355,9 +358,9 @@ fn the_programs_of_a_store_are_of_the_release_that_it_runs() {
     let newer = with("redis:8.0.3-alpine");
     let plan = plan(&newer, "hosts");
     let workload = plan.workload(&checked("backups-redis")).expect("a task");
-    let recipe = &workload.build.as_ref().expect("a recipe").recipe;
+    let dockerfile = &workload.build.as_ref().expect("a recipe").dockerfile;
     let program = "COPY --from=redis:8.0.3-bookworm /usr/local/bin/redis-cli ";
-    assert!(recipe.contains(program), "{recipe}");
+    assert!(dockerfile.contains(program), "{dockerfile}");
     let image = workload.image.to_string();
     assert!(image.contains("-redis8.0.3-"), "{image}");
 
@@ -367,7 +370,7 @@ fn the_programs_of_a_store_are_of_the_release_that_it_runs() {
 
 #[test]
 fn members_and_the_repository_connect_and_do_not_wait_for_each_other() {
-    let cluster = whole(WITH, |backups| backups);
+    let cluster = full_cluster(WITH, |backups| backups);
     let plan = plan(&cluster, "hosts");
     for (from, to, port) in [
         ("pg", "backups", "archive"),
@@ -388,7 +391,7 @@ fn members_and_the_repository_connect_and_do_not_wait_for_each_other() {
 
 #[test]
 fn members_send_their_log() {
-    let cluster = whole(WITH, |backups| backups.archives("90s"));
+    let cluster = full_cluster(WITH, |backups| backups.archives("90s"));
     let patroni = file(&cluster, "hosts/node-1/config/pg-1/patroni/patroni.yml");
     for line in [
         "archive_mode: \"on\"",
@@ -431,7 +434,7 @@ fn other_clusters_notice_nothing() {
 
 #[test]
 fn the_repository_knows_what_it_keeps() {
-    let cluster = whole(WITH, |backups| backups);
+    let cluster = full_cluster(WITH, |backups| backups);
     let site = file(
         &cluster,
         "hosts/node-3/config/backups-1/backups/backups.json",
@@ -471,7 +474,7 @@ fn the_repository_knows_what_it_keeps() {
 #[test]
 fn a_bucket_takes_the_place_of_the_disk() {
     let bucket = Bucket::new("https://s3.example.com:9000", "lurus-backups").region("eu-1");
-    let cluster = whole(WITH, |backups| backups.s3(bucket));
+    let cluster = full_cluster(WITH, |backups| backups.s3(bucket));
     let path = "hosts/node-3/config/backups-1/backups/pgbackrest.conf";
     let archive = file(&cluster, path);
     for line in [
@@ -484,8 +487,8 @@ fn a_bucket_takes_the_place_of_the_disk() {
         assert!(archive.lines().any(|found| found == line), "{line}");
     }
     let plan = plan(&cluster, "hosts");
-    let ways = plan.egress.iter().map(|way| way.to.to_string());
-    assert_eq!(ways.collect::<Vec<_>>(), ["s3.example.com:9000"; 5]);
+    let destinations = plan.egress.iter().map(|egress| egress.to.to_string());
+    assert_eq!(destinations.collect::<Vec<_>>(), ["s3.example.com:9000"; 5]);
     for (store, name) in [
         ("s3.example.com", "lurus-backups"),
         ("https://s3.example.com/backups", "lurus-backups"),
@@ -516,7 +519,7 @@ fn a_bucket_takes_the_place_of_the_disk() {
 /// A laptop's backups would become the newest ones of production.
 #[test]
 fn local_knows_neither_the_bucket_nor_its_key() {
-    let with = |bucket| crate::compile(&whole(WITH, |backups| backups.s3(bucket))).unwrap();
+    let with = |bucket| crate::compile(&full_cluster(WITH, |backups| backups.s3(bucket))).unwrap();
     let bucket = Bucket::new("https://s3.example.com", "lurus-backups");
     let uses_bucket = |compiled: &crate::Compiled, target: &str| {
         let plan = &compiled.plans[target];
@@ -551,7 +554,7 @@ fn local_knows_neither_the_bucket_nor_its_key() {
 fn a_virtual_hosted_bucket_is_a_part_of_the_host_name() {
     let store = "https://oss.example.com";
     let bucket = Bucket::new(store, "lurus-backups").virtual_hosted();
-    let cluster = whole(WITH, |backups| backups.s3(bucket));
+    let cluster = full_cluster(WITH, |backups| backups.s3(bucket));
     let folder = "hosts/node-3/config/backups-1/backups";
     let archive = file(&cluster, &format!("{folder}/pgbackrest.conf"));
     assert!(archive.contains("\nrepo1-s3-uri-style=host\n"), "{archive}");
@@ -559,9 +562,9 @@ fn a_virtual_hosted_bucket_is_a_part_of_the_host_name() {
     let site: Json = serde_json::from_str(&site).expect("it is JSON");
     assert_eq!(site["s3_uri_style"], "host");
     let plan = plan(&cluster, "hosts");
-    let ways = plan.egress.iter().map(|way| way.to.to_string());
+    let destinations = plan.egress.iter().map(|egress| egress.to.to_string());
     let expected = ["lurus-backups.oss.example.com:443"; 5];
-    assert_eq!(ways.collect::<Vec<_>>(), expected);
+    assert_eq!(destinations.collect::<Vec<_>>(), expected);
     for (store, name) in [
         ("https://10.0.1.50:9000", "lurus-backups"),
         ("https://lurus-backups.oss.example.com", "lurus-backups"),
@@ -575,7 +578,7 @@ fn a_virtual_hosted_bucket_is_a_part_of_the_host_name() {
 #[test]
 fn renamed_options_are_no_change() {
     let record = |schedule: &str| {
-        Record::of(&whole(WITH, |backups| {
+        Record::of(&full_cluster(WITH, |backups| {
             let backups = backups.schedule(schedule).restore_tests("monday 04:00");
             backups.passphrase_stored("a safe")
         }))
@@ -598,7 +601,7 @@ fn renamed_options_are_no_change() {
 
 #[test]
 fn another_place_or_pass_endangers_what_is_kept() {
-    let plan = plan(&whole(WITH, |backups| backups), "hosts");
+    let plan = plan(&full_cluster(WITH, |backups| backups), "hosts");
     let repository = plan.workload(&checked("backups")).expect("it runs");
     let is_danger = |cost: &Cost| matches!(cost, Cost::DataDanger(_));
     let pass = checked::<EnvName>("PGBACKREST_REPO1_CIPHER_PASS");
@@ -613,35 +616,35 @@ fn every_secret_says_what_another_value_costs() {
         let plan = plan(cluster, "hosts");
         let rotations = plan.rotations.into_iter();
         let own = rotations.filter(|(secret, _)| secret.as_str().starts_with("backups-"));
-        own.map(|(secret, rotation)| (secret.to_string(), rotation.turns))
+        own.map(|(secret, rotation)| (secret.to_string(), rotation.steps))
             .collect::<Vec<_>>()
     };
-    let on_disk = secrets(&whole(WITH, |backups| backups));
+    let on_disk = secrets(&full_cluster(WITH, |backups| backups));
     let [(link, _), (pass, turns)] = &on_disk[..] else {
         panic!("{on_disk:?}");
     };
     assert_eq!((&**link, &**pass), ("backups-link", "backups-pass"));
     // The backups open with the new pass before the repository has it.
-    let Some(RotationStep::Tell { command, .. }) = turns.first() else {
+    let Some(RotationStep::Exec { command, .. }) = turns.first() else {
         panic!("{turns:?}");
     };
     assert_eq!(command.last().map(String::as_str), Some("renew"));
     let bucket = Bucket::new("https://s3.example.com", "lurus-backups");
-    let in_bucket = secrets(&whole(WITH, |backups| backups.s3(bucket)));
+    let in_bucket = secrets(&full_cluster(WITH, |backups| backups.s3(bucket)));
     assert_eq!(in_bucket.len(), 4);
 }
 
 /// Only an operator can make a platform forget the elections that it remembers.
 #[test]
 fn an_earlier_moment_ends_the_last_election() {
-    let cluster = in_pods(whole(WITH, |backups| backups));
+    let cluster = in_pods(full_cluster(WITH, |backups| backups));
     for target in TARGETS {
         let plan = plan(&cluster, target.name());
         let procedures = plan.operations[&checked::<Name>("backups")].iter();
         let steps = procedures.flat_map(|procedure| &procedure.steps);
-        let mut acts = steps.flat_map(|step| &step.acts);
+        let mut acts = steps.flat_map(|step| &step.actions);
         let remembers = target.elections(plan.identity()).is_some();
-        let forgets = acts.any(|(_, act)| *act == Act::Forget);
+        let forgets = acts.any(|(_, act)| *act == MemberAction::Forget);
         assert_eq!(forgets, remembers, "{}", target.name());
     }
 }
@@ -696,7 +699,7 @@ fn every_scheme_of_postgresql_has_an_archive() {
 fn the_claim_is_held_by_what_is_promised() {
     let claims = |losing: &str| {
         let claim = Recovery::to(&backups().reference());
-        codes(&whole(WITH, |backups| backups).recovers(claim.losing(losing).within("1h")))
+        codes(&full_cluster(WITH, |backups| backups).recovers(claim.losing(losing).within("1h")))
     };
     // A run every six hours, which may take two.
     assert!(claims("8h").is_empty());
@@ -722,12 +725,13 @@ fn a_claim_about_keys_that_are_evicted_is_reported() {
 /// Some servers hold all of their data in memory, and the task that copies it has no room for that.
 #[test]
 fn a_copy_comes_back_with_as_much_memory_as_in_its_drill() {
-    let plan = plan(&whole(WITH, |backups| backups), "hosts");
+    let plan = plan(&full_cluster(WITH, |backups| backups), "hosts");
     let procedures = plan.operations[&checked::<Name>("backups")].iter();
     let acts = procedures.flat_map(|procedure| &procedure.steps);
-    let acts = acts.flat_map(|step| &step.acts);
-    let restores = acts
-        .filter(|(_, act)| matches!(act, Act::Instead(words) if words.contains(&"restore".into())));
+    let acts = acts.flat_map(|step| &step.actions);
+    let restores = acts.filter(
+        |(_, act)| matches!(act, MemberAction::Instead(words) if words.contains(&"restore".into())),
+    );
     let by: BTreeSet<&str> = restores.map(|(member, _)| member.as_str()).collect();
     assert_eq!(by, BTreeSet::from(["backups-shelf-try"]));
     let memory = |name: &str| plan.workload(&checked(name)).expect(name).resources.memory;
@@ -736,11 +740,11 @@ fn a_copy_comes_back_with_as_much_memory_as_in_its_drill() {
 
 #[test]
 fn clients_of_postgresql_wait_for_no_other_store() {
-    let plan = plan(&whole(WITH, |backups| backups), "hosts");
+    let plan = plan(&full_cluster(WITH, |backups| backups), "hosts");
     let procedures = plan.operations[&checked::<Name>("backups")].iter();
     let site = procedures.filter(|procedure| procedure.id == "site-lost");
     let acts = site.flat_map(|procedure| &procedure.steps);
-    let acts: Vec<&(Name, Act)> = acts.flat_map(|step| &step.acts).collect();
+    let acts: Vec<&(Name, MemberAction)> = acts.flat_map(|step| &step.actions).collect();
     let of = |wanted: &str| {
         acts.iter()
             .position(|(member, _)| member.as_str() == wanted)
@@ -752,7 +756,7 @@ fn clients_of_postgresql_wait_for_no_other_store() {
 
 #[test]
 fn the_end_to_end_test_finds_its_procedures() {
-    let plan = plan(&whole(WITH, |backups| backups), "local");
+    let plan = plan(&full_cluster(WITH, |backups| backups), "local");
     let procedures = &plan.operations[&checked::<Name>("backups")];
     for id in [
         "made",
@@ -762,6 +766,9 @@ fn the_end_to_end_test_finds_its_procedures() {
         "site-lost",
     ] {
         let found = procedures.iter().find(|procedure| procedure.id == id);
-        assert!(found.is_some_and(|own| !own.steps.is_empty()), "{id}");
+        assert!(
+            found.is_some_and(|rotation| !rotation.steps.is_empty()),
+            "{id}"
+        );
     }
 }

@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 
 use crate::component::{
-    Copied, Copier, Declaration, Endpoint, EndpointRef, Files, Group, Means, More, Reach,
-    SecretDeclaration, Site, Transport, Value, place_beside,
+    Copied, Copier, Declaration, Endpoint, EndpointRef, Files, Group, Means, Reach, ScaleOut,
+    SecretDeclaration, Site, Transport, Value, place_sidecars,
 };
 use crate::literal::{Name, SecretName, Size};
 use crate::localization::Words;
@@ -39,7 +39,7 @@ fn secret(backups: &Backups) -> SecretName {
 }
 
 /// The volumes as a store with a backup program.
-pub(super) fn copied(backups: &Backups, service: &Name, files: &Files) -> Copied {
+pub(super) fn volume_backup(backups: &Backups, service: &Name, files: &Files) -> Copied {
     let server = Value::from(endpoint_of(backups, service));
     let copier = Copier {
         file: "volumes.py",
@@ -71,14 +71,14 @@ pub(super) fn declare(
         // A number above 65535 becomes a port conflict, which a check reports.
         let port = first.offset(before).unwrap_or(first);
         let ports = [(PORT.into(), port, origin.clone())];
-        let members = place_beside(meta, site, &name, [files.host], MEMORY, &ports);
+        let members = place_sidecars(meta, site, &name, [files.host], MEMORY, &ports);
         let endpoint = endpoint_of(backups, service).endpoint;
         declaration.endpoints.push(Endpoint {
             transport: Transport::Verified { authorities: None },
             ..Endpoint::new(endpoint, "volumes", name.clone(), PORT, Reach::Each)
         });
         declaration.groups.push(Group {
-            more: More::Never,
+            scale_out: ScaleOut::Never,
             ..Group::new(name, members)
         });
     }
@@ -101,9 +101,9 @@ impl Common<'_> {
             format!("serves the volumes of {service} to their backups"),
             format!("把 {service} 的数据卷提供给备份"),
         );
-        let words = ["/etc/volumes/volumes.py", "serve"];
+        let args = ["/etc/volumes/volumes.py", "serve"];
         let name = server_of(backups, service);
-        let workload = self.workload(&name, summary, MEMORY, &POSTGRES, &words);
+        let workload = self.workload(&name, summary, MEMORY, &POSTGRES, &args);
         let programs = [("volumes.py", PROGRAM), ("link.sh", archive::LINK)];
         let programs = programs
             .map(|(name, text)| ConfigFile::new(name, Body::Lines(text.into()), Cost::Restart));

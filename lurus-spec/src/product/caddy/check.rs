@@ -3,7 +3,7 @@
 use crate::component::{Check, Rule, View};
 use crate::model::Settings as _;
 use crate::product::caddy::{Caddy, edge};
-use crate::product::common::http::balancer::{self, Handed};
+use crate::product::common::http::balancer::{self, BalancerRoute};
 use crate::product::nginx::Nginx;
 use crate::report::Report;
 
@@ -11,10 +11,10 @@ use crate::report::Report;
 pub(crate) const RULES: &[Rule] = &[
     HTTP,
     ONCE,
-    PATIENCE,
-    NOTHING,
+    IDLE_TIMEOUT,
+    NO_ROUTES,
     BODY,
-    ALONE,
+    SINGLE_INSTANCE,
     edge::OPTIONS,
     super::private_name::PRIVATE_NAME,
 ];
@@ -22,9 +22,9 @@ pub(crate) const RULES: &[Rule] = &[
 const HTTP: Rule = Rule {
     code: "L1244",
     ensures: "Ensure every Caddy route points to an HTTP service.",
-    explain: balancer::SPEAKS_HTTP,
+    explain: balancer::HTTP_PROTOCOL_HELP,
     source: "reverse_proxy of Caddy: its transport is HTTP",
-    check: Check::Described(speaks_http),
+    check: Check::Described(check_http_protocol),
 };
 
 const ONCE: Rule = Rule {
@@ -38,7 +38,7 @@ Different paths may overlap: the route with the longest matching path gets the r
     check: Check::Described(once),
 };
 
-const PATIENCE: Rule = Rule {
+const IDLE_TIMEOUT: Rule = Rule {
     code: "L1246",
     ensures: "Ensure Caddy waits at least as long as the service behind it takes.",
     explain: r#"An AI model may take minutes to send its first token. If Caddy gives up first, the user sees `504 Gateway
@@ -50,10 +50,10 @@ Raise the timeout of the route (`.timeout(…)`) or of Caddy, or lower the timeo
 When Caddy stops, in-flight requests have the `.drain(…)` time to finish. Leave it out, or write at least the timeout of
 the slowest service."#,
     source: "the HTTP transport of Caddy: response_header_timeout, read_timeout",
-    check: Check::Described(patience),
+    check: Check::Described(check_idle_timeout),
 };
 
-const NOTHING: Rule = Rule {
+const NO_ROUTES: Rule = Rule {
     code: "L1247",
     ensures: "Ensure Caddy has at least one route.",
     explain: r#"A load balancer without routes responds to every request with 404. Users see an outage, while health
@@ -63,7 +63,7 @@ Add a route to each service, with the reference that `add` returned:
 
     Caddy::new(…).with(Route::new("/v1/", gateway.http()))"#,
     source: "the meaning of a load balancer",
-    check: Check::Described(nothing),
+    check: Check::Described(check_has_routes),
 };
 
 const BODY: Rule = Rule {
@@ -82,7 +82,7 @@ Give Caddy the limit of the edge, or a larger one (`.max_body("64MiB")`)."#,
     check: Check::Described(bodies),
 };
 
-const ALONE: Rule = Rule {
+const SINGLE_INSTANCE: Rule = Rule {
     code: "L1250",
     ensures: "Ensure a Caddy that obtains its own certificates is the only server for its domain name.",
     explain: r#"Let's Encrypt issues a certificate to the server that answers its ACME challenge for the domain name.
@@ -94,30 +94,31 @@ So give the component with `.domain(…)` one host. To serve a name from several
 `.domain(…)` on Caddy: with `.acme(…)`, Nginx orders certificates on several hosts. A platform with an edge of its own
 replaces both, and uses the certificates that you provide for Nginx."#,
     source: "Caddy, Automatic HTTPS: storage is shared by the instances of a cluster; RFC 8555 section 8.3: the HTTP challenge",
-    check: Check::Described(alone),
+    check: Check::Described(check_single_instance),
 };
 
-fn handed<'v>(view: &'v View<'_>) -> impl Iterator<Item = Handed<'v>> {
+fn balancer_routes<'v>(view: &'v View<'_>) -> impl Iterator<Item = BalancerRoute<'v>> {
     view.all::<Caddy>().flat_map(|(caddy, _)| {
-        caddy.routes().map(move |route| Handed {
+        caddy.routes().map(move |route| BalancerRoute {
             route,
-            beside: caddy.routes().collect(),
+            competitors: caddy.routes().collect(),
             requests: route.path.to_string(),
             balancer: &caddy.meta.name.value,
-            waits: caddy.patience(route),
+            waits: caddy.idle_timeout(route),
         })
     })
 }
 
-fn speaks_http(view: &View<'_>, report: &mut Report) {
-    balancer::speaks_http(view, &HTTP, handed(view), report);
+fn check_http_protocol(view: &View<'_>, report: &mut Report) {
+    balancer::check_http_protocol(view, &HTTP, balancer_routes(view), report);
 }
 
-fn patience(view: &View<'_>, report: &mut Report) {
-    balancer::patience(view, &PATIENCE, handed(view), report);
+fn check_idle_timeout(view: &View<'_>, report: &mut Report) {
+    balancer::check_idle_timeout(view, &IDLE_TIMEOUT, balancer_routes(view), report);
     for (caddy, _) in view.all::<Caddy>() {
-        let own = handed(view).filter(|handed| *handed.balancer == caddy.meta.name.value);
-        balancer::drains(view, &PATIENCE, caddy.drain.as_ref(), own, report);
+        let own =
+            balancer_routes(view).filter(|forwarded| *forwarded.balancer == caddy.meta.name.value);
+        balancer::drains(view, &IDLE_TIMEOUT, caddy.drain.as_ref(), own, report);
     }
 }
 
@@ -134,12 +135,12 @@ fn once(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn nothing(view: &View<'_>, report: &mut Report) {
+fn check_has_routes(view: &View<'_>, report: &mut Report) {
     for (caddy, _) in view.all::<Caddy>() {
         let name = &caddy.meta.name;
         if caddy.routes.is_empty() {
             report.push(
-                NOTHING
+                NO_ROUTES
                     .error(format!("`{}` has no routes", name.value))
                     .primary(name.origin.clone(), "every request gets a 404")
                     .help("add `.with(Route::new(\"/\", …))`"),
@@ -148,7 +149,7 @@ fn nothing(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn alone(view: &View<'_>, report: &mut Report) {
+fn check_single_instance(view: &View<'_>, report: &mut Report) {
     for (caddy, _) in view.all::<Caddy>() {
         let name = &caddy.meta.name.value;
         let Some(domain) = caddy.domains.first() else {
@@ -166,7 +167,7 @@ fn alone(view: &View<'_>, report: &mut Report) {
             (_, None) => continue,
         };
         report.push(
-            ALONE
+            SINGLE_INSTANCE
                 .error(format!("`{name}` obtains its own certificates, but {why}"))
                 .primary(domain.origin.clone(), "requests a certificate")
                 .secondary(place.clone(), why)
@@ -189,7 +190,7 @@ fn bodies(view: &View<'_>, report: &mut Report) {
             continue;
         }
         for (nginx, _) in view.all::<Nginx>() {
-            for (route, limit) in nginx.own_body_limits() {
+            for (route, limit) in nginx.custom_body_limits() {
                 if route.to.component == *name && (limit.value > takes || limit.value.bytes() == 0)
                 {
                     report.push(

@@ -4,17 +4,17 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 
-use crate::component::{Lowering, Reached, is_since};
+use crate::component::{Lowering, ResolvedEndpoint, is_since};
 use crate::literal::{DomainName, Duration, Size};
 use crate::localization::Words;
-use crate::plan::ambiguous_paths::{self, Refusal};
+use crate::plan::ambiguous_paths::{self, RejectedRequests};
 use crate::plan::{
     Body, ConfigDir, ConfigFile, Cost, DeniedPath, Health, Internal, PlatformService, Resources,
     Stop, Symbol, Text, Volume, Workload, checked,
 };
-use crate::product::caddy::requests::{self, Claims};
+use crate::product::caddy::requests::{self, StrippedHeaders};
 use crate::product::caddy::{
-    ANSWERS_WITHIN, ASKED_EVERY, CONNECTS_WITHIN, Caddy, HTTP, LEFT_OUT, METRICS, OPEN,
+    ANSWERS_WITHIN, CHECK_INTERVAL, CONNECTS_WITHIN, Caddy, FAIL_DURATION, HTTP, METRICS, OPEN,
 };
 use crate::product::common::http::balancer::{self, HEALTHY, local_readiness, low_ports, time};
 use crate::product::nginx::Route;
@@ -56,7 +56,7 @@ pub(super) struct Configuration {
     /// A regular expression for the paths that it refuses; empty if there are none.
     pub(super) denied: String,
     pub(super) dot_segments: String,
-    pub(super) misspelled: Vec<Refusal>,
+    pub(super) misspelled: Vec<RejectedRequests>,
     /// The longest path first.
     pub(super) routes: Vec<Handler>,
     /// Whether the edge checks the service of any route through it.
@@ -86,7 +86,7 @@ pub(super) struct Site {
     proxied: bool,
     /// The load balancing policy of its sticky routes.
     sticky_policy: &'static str,
-    pub(super) claims: Claims,
+    pub(super) claims: StrippedHeaders,
 }
 
 /// A site block that only redirects.
@@ -132,7 +132,7 @@ const RUN: &str = "/tmp";
 /// The socket for commands.
 const ADMIN: &str = "/tmp/admin.sock";
 /// The directory for certificates. It exists in the image, and every user may write to it, so a new volume there is like that, too.
-const KEPT: &str = "/var/tmp";
+const DATA_DIR: &str = "/var/tmp";
 /// Loads a changed file. An invalid file changes nothing.
 const RELOAD: &str =
     "/tmp/caddy-copy reload --config /etc/caddy/Caddyfile --adapter caddyfile --force";
@@ -140,7 +140,7 @@ const RELOAD: &str =
 /// program, which would not start with it.
 const CLOSES_LATER: [u64; 2] = [2, 8];
 /// The first release that is known to keep the body of a request when it cannot connect (caddyserver/caddy#7546).
-const KEEPS_BODIES: [u64; 3] = [2, 11, 4];
+const RETRIES_BODIES_SINCE: [u64; 3] = [2, 11, 4];
 /// An arbitrary unprivileged user: the image has only root.
 const USER: &str = "1000:1000";
 
@@ -161,7 +161,7 @@ pub(super) fn lower(caddy: &Caddy, lowering: &Lowering<'_>) -> Vec<Workload> {
     let is_open = !caddy.domains.is_empty();
     let volume = is_open.then(|| Volume {
         name: "certificates",
-        mount: checked(KEPT),
+        mount: checked(DATA_DIR),
         size: Size::mib(64),
     });
     // A reload closes Nginx's idle connections, which fails a POST that is just being sent.
@@ -180,7 +180,7 @@ pub(super) fn lower(caddy: &Caddy, lowering: &Lowering<'_>) -> Vec<Workload> {
         .unwrap_or_default();
     let is_balancer = caddy
         .routes()
-        .any(|route| leaves_host(caddy, route, lowering));
+        .any(|route| crosses_hosts(caddy, route, lowering));
     vec![Workload {
         user: Some(USER.to_owned()),
         command: ["sh", "/etc/caddy/start.sh"].map(Text::from).to_vec(),
@@ -189,7 +189,7 @@ pub(super) fn lower(caddy: &Caddy, lowering: &Lowering<'_>) -> Vec<Workload> {
             (checked("XDG_CONFIG_HOME"), RUN.into()),
             (
                 checked("XDG_DATA_HOME"),
-                if is_open { KEPT } else { RUN }.into(),
+                if is_open { DATA_DIR } else { RUN }.into(),
             ),
         ]),
         volumes: volume.into_iter().collect(),
@@ -239,7 +239,11 @@ pub(super) fn lower(caddy: &Caddy, lowering: &Lowering<'_>) -> Vec<Workload> {
 }
 
 pub(super) fn access_log(caddy: &Caddy) -> String {
-    let folder = if caddy.domains.is_empty() { RUN } else { KEPT };
+    let folder = if caddy.domains.is_empty() {
+        RUN
+    } else {
+        DATA_DIR
+    };
     format!("{folder}/caddy-access.log")
 }
 
@@ -312,10 +316,10 @@ fn configuration(caddy: &Caddy, lowering: &Lowering<'_>) -> Configuration {
         drain: time(caddy.drain_or_default().value),
         closes_later: is_recent,
         max_body: caddy.max_body_or_default().value.bytes(),
-        asked_every: ASKED_EVERY,
+        asked_every: CHECK_INTERVAL,
         answers_within: ANSWERS_WITHIN,
         connects_within: CONNECTS_WITHIN,
-        left_out: LEFT_OUT,
+        left_out: FAIL_DURATION,
         edge: edge.join(" "),
         routes,
     }
@@ -332,7 +336,7 @@ fn sites(caddy: &Caddy, edge: &str, lowering: &Lowering<'_>) -> Vec<Site> {
         } else {
             "ip_hash"
         },
-        claims: Claims::behind_edge(edge.to_owned()),
+        claims: StrippedHeaders::behind_edge(edge.to_owned()),
     };
     if caddy.domains.is_empty() {
         return vec![inner];
@@ -346,8 +350,8 @@ fn sites(caddy: &Caddy, edge: &str, lowering: &Lowering<'_>) -> Vec<Site> {
         proxied,
         sticky_policy: if proxied { "client_ip_hash" } else { "ip_hash" },
         claims: match proxied {
-            true => Claims::behind_proxies(caddy),
-            false => Claims::behind_edge(edge.to_owned()),
+            true => StrippedHeaders::behind_proxies(caddy),
+            false => StrippedHeaders::behind_edge(edge.to_owned()),
         },
     };
     // `bind` applies to a whole block, and the port for the cluster's own requests must stay private.
@@ -401,20 +405,20 @@ fn handlers(
 }
 
 /// Whether the requests of a route go to other hosts.
-pub(super) fn leaves_host(caddy: &Caddy, route: &Route, lowering: &Lowering<'_>) -> bool {
+pub(super) fn crosses_hosts(caddy: &Caddy, route: &Route, lowering: &Lowering<'_>) -> bool {
     let name = &caddy.meta.name.value;
     !matches!(
         lowering.reached(name, &route.to),
-        Some(Reached::Beside { .. })
-    ) && balancer::leaves_host(lowering, name, &route.to)
+        Some(ResolvedEndpoint::Colocated { .. })
+    ) && balancer::crosses_hosts(lowering, name, &route.to)
 }
 
 fn handler(caddy: &Caddy, route: &Route, lowering: &Lowering<'_>) -> Handler {
     let name = &caddy.meta.name.value;
     let reached = lowering.reached(name, &route.to);
-    let is_local = matches!(reached, Some(Reached::Beside { .. }));
+    let is_local = matches!(reached, Some(ResolvedEndpoint::Colocated { .. }));
     let (servers, count) = match reached {
-        Some(Reached::Beside { group, port }) => {
+        Some(ResolvedEndpoint::Colocated { group, port }) => {
             let mut by_host: BTreeMap<_, usize> = BTreeMap::new();
             for member in lowering.members(group) {
                 *by_host.entry(&member.host).or_default() += 1;
@@ -429,12 +433,12 @@ fn handler(caddy: &Caddy, route: &Route, lowering: &Lowering<'_>) -> Handler {
                 count.unwrap_or(1),
             )
         }
-        Some(Reached::Members(peers)) => {
+        Some(ResolvedEndpoint::Members(peers)) => {
             let peers: Vec<String> = peers.iter().map(ToString::to_string).collect();
             (peers.join(" "), peers.len())
         }
-        Some(Reached::Role { address, port }) => (format!("{address}:{port}"), 1),
-        Some(Reached::Outside(remote)) => (remote.to_string(), 1),
+        Some(ResolvedEndpoint::Role { address, port }) => (format!("{address}:{port}"), 1),
+        Some(ResolvedEndpoint::External(remote)) => (remote.to_string(), 1),
         None => unreachable!("a checked route leads to something"),
     };
     let health = lowering
@@ -446,7 +450,7 @@ fn handler(caddy: &Caddy, route: &Route, lowering: &Lowering<'_>) -> Handler {
         is_behind_nginx && local_readiness(lowering, name, &route.to).is_some();
     // Only a closed connection tells the edge to try another host, and a second failure here would be a response.
     let edge_retries = is_behind_nginx && is_local && lowering.members(name).len() > 1;
-    let can_retry = count > 1 && is_since(&lowering.image(&caddy.meta), &KEEPS_BODIES);
+    let can_retry = count > 1 && is_since(&lowering.image(&caddy.meta), &RETRIES_BODIES_SINCE);
     let unsent = if is_checked_through && count > 1 {
         // The edge's check, which has no X-Forwarded-For, has to fail.
         r#"{err.status_code} == 503 && ({header.X-Readiness-Check} != "1" || {header.X-Forwarded-For} != "")"#
@@ -462,7 +466,7 @@ fn handler(caddy: &Caddy, route: &Route, lowering: &Lowering<'_>) -> Handler {
         count,
         is_checked_through,
         is_only_server: is_checked_through && count == 1,
-        leaves_host: leaves_host(caddy, route, lowering),
+        leaves_host: crosses_hosts(caddy, route, lowering),
         counts_failures: count > 1 && !avoids_dead_servers,
         unsent,
         // Concurrent requests share the turns, so one request may get the same server again.
@@ -474,7 +478,7 @@ fn handler(caddy: &Caddy, route: &Route, lowering: &Lowering<'_>) -> Handler {
         paths: String::new(),
         servers,
         health: health.unwrap_or_default().to_owned(),
-        timeout: time(caddy.patience(route).value),
+        timeout: time(caddy.idle_timeout(route).value),
         streaming: route.streaming,
         sticky: balancer::sticky(caddy.routes()).contains(&route.to),
         grpc: route.is_grpc(),

@@ -16,15 +16,17 @@ mod requests;
 mod tests;
 
 use crate::component::{
-    self, Call, Component, Data, Declaration, EdgeOptions, Endpoint, EndpointRef, Group, Http,
-    HttpSite, Lowering, Reach, Survival, Whereabouts, place,
+    self, Component, Data, Declaration, EdgeOptions, Endpoint, EndpointRef, Group, Http, HttpSite,
+    Lowering, OutboundConnection, Reach, Survival, Whereabouts, place,
 };
 use crate::literal::{DomainName, Duration, Input, IpNetwork, Port, Size};
 use crate::localization::Words;
 use crate::model::{Meta, Refused, Setting};
-use crate::plan::{Access, Details, Ingress, Outside, PlatformService, Procedure, Workload};
+use crate::plan::{
+    Access, Details, ExternalClients, Ingress, PlatformService, Procedure, Workload,
+};
 use crate::product::caddy::edge::Redirect;
-use crate::product::common::http::balancer::{self, ASKED_EVERY, HEALTHY};
+use crate::product::common::http::balancer::{self, CHECK_INTERVAL, HEALTHY};
 use crate::product::common::http::edge::AccessOptions;
 use crate::product::common::probe;
 use crate::product::nginx::Route;
@@ -113,7 +115,7 @@ const ANSWERS_WITHIN: u64 = 10;
 /// Seconds in which a server has to accept a connection.
 const CONNECTS_WITHIN: u64 = 1;
 /// Seconds without requests for a server that failed twice.
-const LEFT_OUT: u64 = 10;
+const FAIL_DURATION: u64 = 10;
 
 #[lurus_macros::manual]
 impl CaddyRef {
@@ -192,8 +194,8 @@ impl Caddy {
         self.routes.iter().map(|set| &set.value)
     }
 
-    fn patience(&self, route: &Route) -> Setting<Duration> {
-        route.patience(self.timeout.as_ref(), self.timeout_or_default().value)
+    fn idle_timeout(&self, route: &Route) -> Setting<Duration> {
+        route.idle_timeout(self.timeout.as_ref(), self.timeout_or_default().value)
     }
 
     /// The memory limit of an instance. It holds the program, which runs from memory, and the buffers of a few thousand requests.
@@ -211,7 +213,7 @@ impl Caddy {
                 .map(|set| set.value.to_string())
                 .collect(),
             has_login: false,
-            own_settings: Vec::new(),
+            proxy_only_settings: Vec::new(),
         }
     }
 }
@@ -233,14 +235,16 @@ impl Component for Caddy {
         let access = self.access();
         // Let's Encrypt does not publish its addresses, so the port for its challenges stays open to everyone.
         let https = access.sources().into_iter().map(|from| (OPEN[1].0, from));
-        let openings = [(OPEN[0].0, Outside::Anyone)].into_iter().chain(https);
+        let openings = [(OPEN[0].0, ExternalClients::Anyone)]
+            .into_iter()
+            .chain(https);
         let openings = openings.filter(|_| named.is_some());
         let ingress = openings.map(|(port, from)| Ingress {
             group: name.clone(),
             port: port.into(),
             from,
         });
-        let authority = named.map(|_| Call {
+        let authority = named.map(|_| OutboundConnection {
             group: name.clone(),
             to: Whereabouts::everywhere(),
             port: Port::constant(443),
@@ -258,7 +262,7 @@ impl Component for Caddy {
         );
         let handed_on = self
             .routes()
-            .map(|route| route.handed_on(self.patience(route)));
+            .map(|route| route.forwarded(self.idle_timeout(route)));
         Declaration {
             image: Some("caddy"),
             endpoints: vec![Endpoint {

@@ -4,7 +4,7 @@ use serde_json::json;
 
 use crate::component::Lowering;
 use crate::plan::{Procedure, runbook};
-use crate::product::caddy::{ANSWERS_WITHIN, ASKED_EVERY, CONNECTS_WITHIN, Caddy, METRICS};
+use crate::product::caddy::{ANSWERS_WITHIN, CHECK_INTERVAL, CONNECTS_WITHIN, Caddy, METRICS};
 
 pub(super) fn operations(caddy: &Caddy, lowering: &Lowering<'_>) -> Vec<Procedure> {
     let instances = lowering.peers(&caddy.meta.name.value, METRICS);
@@ -17,9 +17,9 @@ pub(super) fn operations(caddy: &Caddy, lowering: &Lowering<'_>) -> Vec<Procedur
         "access_log": super::lower::access_log(caddy),
         "is_open": !caddy.domains.is_empty(),
         "drain": caddy.drain_or_default().value.to_string(),
-        "asked_every": ASKED_EVERY,
+        "asked_every": CHECK_INTERVAL,
         "answers_within": ANSWERS_WITHIN,
-        "gone_after": ASKED_EVERY + CONNECTS_WITHIN,
+        "gone_after": CHECK_INTERVAL + CONNECTS_WITHIN,
     });
     runbook(
         include_str!("runbook.md.hbs"),

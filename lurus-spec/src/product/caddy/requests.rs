@@ -3,13 +3,13 @@
 use serde::Serialize;
 
 use crate::plan::DeniedPath;
-use crate::plan::ambiguous_paths::{Refusal, Spellings};
+use crate::plan::ambiguous_paths::{AmbiguousPaths, RejectedRequests};
 use crate::plan::forwarding::{DROPPED, OF_PROXIES};
 use crate::product::caddy::Caddy;
 
 /// The request headers that a site block removes.
 #[derive(Debug, Default, Serialize)]
-pub(super) struct Claims {
+pub(super) struct StrippedHeaders {
     /// From every request.
     pub(super) never: Vec<&'static str>,
     /// The networks that may send the others, joined by spaces; empty if there are none.
@@ -17,7 +17,7 @@ pub(super) struct Claims {
     pub(super) others: Vec<&'static str>,
 }
 
-impl Claims {
+impl StrippedHeaders {
     /// For a block without trusted proxies. The edge in these networks has done the same, and may have set some itself.
     pub(super) fn behind_edge(trusted: String) -> Self {
         Self {
@@ -40,8 +40,8 @@ impl Claims {
     }
 }
 
-pub(super) fn refusals(caddy: &Caddy, denied: &[DeniedPath]) -> Vec<Refusal> {
-    let mut spellings = Spellings::of(caddy.routes().map(|route| route.path.as_str()));
+pub(super) fn refusals(caddy: &Caddy, denied: &[DeniedPath]) -> Vec<RejectedRequests> {
+    let mut spellings = AmbiguousPaths::of(caddy.routes().map(|route| route.path.as_str()));
     for path in denied {
         spellings.deny(path);
     }

@@ -2,10 +2,10 @@
 
 use crate::component::Cluster;
 use crate::fixture::{
-    APP, NODES, Web, WebRef, cluster, codes, file, on_one_engine, plan, with_host, with_images,
+    APP, NODES, Web, WebRef, cluster, codes, file, on_single_host, plan, with_host, with_images,
 };
 use crate::model::Certificate;
-use crate::plan::ambiguous_paths::Refusal;
+use crate::plan::ambiguous_paths::RejectedRequests;
 use crate::plan::{Flow, checked};
 use crate::product::caddy::Caddy;
 use crate::product::caddy::lower::{Configuration, Handler, Redirection, Site, Snippet};
@@ -20,7 +20,7 @@ fn the_template_reads_what_it_is_given() {
     let example = Configuration {
         snippets: vec![Snippet::default()],
         sites: vec![site],
-        misspelled: vec![Refusal::default()],
+        misspelled: vec![RejectedRequests::default()],
         redirects: vec![Redirection::default()],
         routes: vec![Handler {
             health_headers: vec![String::new()],
@@ -28,12 +28,12 @@ fn the_template_reads_what_it_is_given() {
         }],
         ..Configuration::default()
     };
-    let mistakes = check_against(include_str!("Caddyfile.hbs"), &example);
-    assert!(mistakes.is_empty(), "{mistakes:?}");
+    let errors = check_against(include_str!("Caddyfile.hbs"), &example);
+    assert!(errors.is_empty(), "{errors:?}");
 }
 
 /// Two services, of which the gateway has two instances on each host, and an edge that sends everything to Caddy.
-fn whole(caddy: impl FnOnce(&WebRef, &WebRef) -> Caddy) -> Cluster {
+fn full_cluster(caddy: impl FnOnce(&WebRef, &WebRef) -> Caddy) -> Cluster {
     let mut cluster = cluster();
     let api = cluster.add(Web::new("api").on([NODES[0], NODES[2]]).port(3000));
     let gateway = cluster.add(Web::new("gateway").on(NODES).port(18100).each(2));
@@ -61,7 +61,7 @@ fn caddy(api: &WebRef, gateway: &WebRef) -> Caddy {
 
 #[test]
 fn it_prefers_the_instances_of_its_own_host() {
-    let cluster = whole(caddy);
+    let cluster = full_cluster(caddy);
     for number in 1..=3 {
         let path = format!("hosts/node-{number}/config/caddy-{number}/caddy/Caddyfile");
         let text = file(&cluster, &path);
@@ -75,7 +75,7 @@ fn it_prefers_the_instances_of_its_own_host() {
 
 #[test]
 fn the_longest_path_comes_first() {
-    let cluster = whole(caddy);
+    let cluster = full_cluster(caddy);
     let text = file(&cluster, "hosts/node-1/config/caddy-1/caddy/Caddyfile");
     let at = |handler: &str| text.find(handler).unwrap();
     assert!(at("@route-1 path /v1/* /v1\n") < at("@route-2 path /* /\n"));
@@ -83,7 +83,7 @@ fn the_longest_path_comes_first() {
 
 #[test]
 fn the_edge_leads_to_it_and_it_to_the_services() {
-    let cluster = whole(caddy);
+    let cluster = full_cluster(caddy);
     assert_eq!(codes(&cluster), Vec::<String>::new());
     let plan = plan(&cluster, "hosts");
     let flows = |from: &str, to: &str| {
@@ -117,7 +117,7 @@ fn with_a_domain_name_it_is_the_edge() {
 #[test]
 fn only_streams_are_never_kept_back() {
     let flushed = |streaming: bool| {
-        let cluster = whole(|api, _| {
+        let cluster = full_cluster(|api, _| {
             let route = Route::new("/", api.http());
             let caddy = Caddy::new("caddy").on(NODES).network(APP);
             caddy.with(match streaming {
@@ -133,7 +133,7 @@ fn only_streams_are_never_kept_back() {
 
 #[test]
 fn a_program_with_a_capability_is_run_as_a_copy() {
-    let cluster = whole(caddy);
+    let cluster = full_cluster(caddy);
     let plan = plan(&cluster, "hosts");
     let workload = plan.workload(&checked("caddy")).unwrap();
     assert_eq!(workload.scratch_programs, [checked("/tmp")]);
@@ -147,7 +147,7 @@ fn a_setting_waits_for_the_release_that_knows_it() {
         let image = format!("caddy:{tag}");
         let images = [("caddy", image.as_str()), ("web", "example/web:1.0")];
         let cluster = Cluster::new("test", with_images(&images)).network(APP);
-        let mut cluster = on_one_engine(cluster.trusts(APP));
+        let mut cluster = on_single_host(cluster.trusts(APP));
         let api = cluster.add(Web::new("api").on(NODES).port(18100));
         let route = Route::new("/", api.http());
         cluster.add(Caddy::new("caddy").on(NODES).with(route));
@@ -182,5 +182,8 @@ fn only_domain_names_are_served_on_a_public_address() {
     assert!(firewall.contains("  ip daddr 203.0.113.7 tcp dport { 80, 443 } accept"));
     assert_eq!(firewall.matches("203.0.113.7").count(), 1);
     // Behind Nginx it is not the edge.
-    assert_eq!(file(&public(whole(caddy)), path), file(&whole(caddy), path));
+    assert_eq!(
+        file(&public(full_cluster(caddy)), path),
+        file(&full_cluster(caddy), path)
+    );
 }

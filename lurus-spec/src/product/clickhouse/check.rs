@@ -53,8 +53,8 @@ fn days(view: &View<'_>, report: &mut Report) {
     for (clickhouse, _) in view.all::<ClickHouse>() {
         let set = clickhouse.retention.as_ref();
         let day = super::DAY * 1000;
-        let wrong = |millis: u64| millis < day || !millis.is_multiple_of(day);
-        if let Some(set) = set.filter(|set| wrong(set.value.as_millis())) {
+        let is_invalid = |millis: u64| millis < day || !millis.is_multiple_of(day);
+        if let Some(set) = set.filter(|set| is_invalid(set.value.as_millis())) {
             report.push(
                 DAYS.error(format!(
                     "`{}` keeps logs for {}, not for whole days",

@@ -24,7 +24,7 @@ const RESERVED: [&str; 8] = [
 ];
 
 /// The name is part of a secret's name.
-const LONGEST: usize = 24;
+const MAX_LENGTH: usize = 24;
 
 fn check_name(text: &str) -> Result<(), LiteralError> {
     let is_word =
@@ -33,8 +33,8 @@ fn check_name(text: &str) -> Result<(), LiteralError> {
         "the server has a database or a user of this name; write another, such as `analytics`"
     } else if !text.starts_with(char::is_alphabetic) || !text.split('_').all(is_word) {
         "write lower-case letters and digits, with `_` between words, as in `request_log`"
-    } else if text.len() > LONGEST {
-        &format!("write at most {LONGEST} characters")
+    } else if text.len() > MAX_LENGTH {
+        &format!("write at most {MAX_LENGTH} characters")
     } else {
         return Ok(());
     };

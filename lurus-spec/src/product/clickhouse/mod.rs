@@ -21,16 +21,16 @@ use std::borrow::Cow;
 
 use crate::component::{
     ChangedDefault, Cluster, Component, Data, Declaration, Endpoint, EndpointRef, Group, Login,
-    Lowering, More, Need, Part, Reach, SecretDeclaration, Site, Speaks, Survival, Value, place,
+    Lowering, Need, Part, Reach, ScaleOut, SecretDeclaration, Site, Speaks, Survival, Value, place,
     place_task,
 };
 use crate::guarantees::Kind;
 use crate::literal::{Duration, Input, Name, Port, Size};
 use crate::localization::Words;
 use crate::model::{ChangeCosts, Described, Encryption, Inventory, Meta, Setting, Upgrade};
-use crate::plan::{ClientAccess, Details, Encrypted, Procedure, Rotation, Workload, sorted};
-use crate::product::common::sizing::{HostShare, Smallest};
-use crate::product::common::{connected_to, never_back, probe};
+use crate::plan::{ClientAccess, Details, EncryptionState, Procedure, Rotation, Workload, sorted};
+use crate::product::common::sizing::{HostShare, MinHostSize};
+use crate::product::common::{connected_to, no_downgrade, probe};
 use crate::report::Origin;
 
 pub(crate) use check::RULES;
@@ -207,7 +207,7 @@ impl ClickHouse {
         let share = self
             .memory_share
             .as_ref()
-            .zip(Smallest::of(&self.meta, site));
+            .zip(MinHostSize::of(&self.meta, site));
         let share = share.map(|(set, hosts)| hosts.memory(&set.value).0.max(Size::gib(1)));
         self.meta.memory_or(match share {
             Some(share) if site.is_production() => share,
@@ -226,7 +226,7 @@ impl Component for ClickHouse {
         database::change_cost
     }
 
-    fn comes_back_alone(&self) -> Option<Words> {
+    fn partial_restore_unit(&self) -> Option<Words> {
         Some(Words::new("tables", "表"))
     }
 
@@ -261,7 +261,7 @@ impl Component for ClickHouse {
                 ],
                 false => Vec::new(),
             },
-            more: More::Never,
+            scale_out: ScaleOut::Never,
             ..Group::new(
                 name.clone(),
                 place(meta, site, self.memory_limit(site), &ports),
@@ -368,18 +368,18 @@ impl Component for ClickHouse {
         Speaks::Tls
     }
 
-    fn encrypted(&self, lowering: &Lowering<'_>) -> Encrypted {
+    fn encrypted(&self, lowering: &Lowering<'_>) -> EncryptionState {
         // The members of this plan do not have these ports any more.
         let ports = [self.http_port_or_default(), self.native_port_or_default()];
         let servers = lowering.members(&self.meta.name.value);
-        Encrypted {
-            plain_clients: connected_to(servers, &ports.map(|port| port.value)),
-            ..Encrypted::default()
+        EncryptionState {
+            plaintext_clients: connected_to(servers, &ports.map(|port| port.value)),
+            ..EncryptionState::default()
         }
     }
 
     fn upgrades(&self) -> &'static [Upgrade] {
-        const { &[never_back("clickhouse")] }
+        const { &[no_downgrade("clickhouse")] }
     }
 
     fn data(&self, site: &Site<'_>) -> Option<Data> {
@@ -391,12 +391,12 @@ impl Component for ClickHouse {
     }
 
     fn lower_details(&self, lowering: &Lowering<'_>, details: &mut Details) {
-        let mut own = details.about(&self.meta.name.value, Kind::Durability);
+        let mut writer = details.about(&self.meta.name.value, Kind::Durability);
         let retention = self.retention_or_default().value;
-        own.ensures(&format!("retention >= {retention}"));
-        own.ensures(&format!("size limit >= {}", self.disk_or_default().value));
+        writer.ensures(&format!("retention >= {retention}"));
+        writer.ensures(&format!("size limit >= {}", self.disk_or_default().value));
         if self.flushes(&lowering.site) {
-            own.ensures("fsync after <= 0ms");
+            writer.ensures("fsync after <= 0ms");
         }
         details
             .probes

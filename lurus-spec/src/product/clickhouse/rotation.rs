@@ -17,7 +17,7 @@ pub(super) fn rotations(clickhouse: &ClickHouse, lowering: &Lowering<'_>) -> Vec
             "The server is unavailable while it restarts. Then it rejects each client that still has the old password, until that client is recreated too. Rows that the writers cannot buffer for that long are lost.",
             "服务器重新启动期间不会应答。之后，仍使用旧密码的客户端在重建之前会被拒绝；写入方在此期间保存不下的日志会丢失。",
         ),
-        turns: vec![server.clone(), RotationStep::RecreateClients],
+        steps: vec![server.clone(), RotationStep::RecreateClients],
     };
     let built_in = ["admin-password", "writer-password", "reader-password"].map(rotation);
     let owned = clickhouse.owned().into_iter();

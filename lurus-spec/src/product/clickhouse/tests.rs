@@ -28,12 +28,12 @@ fn the_templates_read_what_they_are_given() {
         configuration(super::MEMORY, Encryption::Accepted, true),
         users(super::MEMORY, &[String::new()], &[&checked("analytics")]),
     );
-    let mut mistakes = check_against(include_str!("config.xml.hbs"), &config);
-    mistakes.extend(check_against(include_str!("users.xml.hbs"), &users));
+    let mut errors = check_against(include_str!("config.xml.hbs"), &config);
+    errors.extend(check_against(include_str!("users.xml.hbs"), &users));
     let mut schema = Schema::default();
     schema.owned.push("analytics".to_owned());
-    mistakes.extend(check_against(include_str!("schema.sh.hbs"), &schema));
-    assert!(mistakes.is_empty(), "{mistakes:?}");
+    errors.extend(check_against(include_str!("schema.sh.hbs"), &schema));
+    assert!(errors.is_empty(), "{errors:?}");
 }
 
 #[test]
@@ -111,9 +111,9 @@ fn clients_write_only_after_a_copy_is_restored() {
     cluster.add(backups.image(ImageRef::new("patroni")));
     let plan = plan(&cluster, "hosts");
     let mut procedures = plan.operations[&checked::<Name>("backups")].iter();
-    let back = procedures.find(|own| own.id == "data-lost-logs");
+    let back = procedures.find(|procedure| procedure.id == "data-lost-logs");
     let steps = back.expect("the logs come back").steps.iter();
-    let acts = steps.flat_map(|step| &step.acts).map(|(member, act)| {
+    let acts = steps.flat_map(|step| &step.actions).map(|(member, act)| {
         let (workload, _) = plan.member(member).expect("a member of the plan");
         let act = format!("{act:?}");
         let kind = act.split('(').next().unwrap_or_default();
@@ -152,10 +152,10 @@ fn one_server_is_an_exception_that_its_author_declares() {
 
 #[test]
 fn logs_are_kept_for_whole_days() {
-    let kept = |retention: &str| codes(&with(logs().retention(retention)));
-    assert_eq!(kept("1d"), [""; 0]);
-    assert_eq!(kept("23h"), ["error L0610"]);
-    assert_eq!(kept("25h"), ["error L0610"]);
+    let with_retention = |retention: &str| codes(&with(logs().retention(retention)));
+    assert_eq!(with_retention("1d"), [""; 0]);
+    assert_eq!(with_retention("23h"), ["error L0610"]);
+    assert_eq!(with_retention("25h"), ["error L0610"]);
 }
 
 #[test]
@@ -206,7 +206,7 @@ fn an_owner_reaches_its_database_over_http() {
     let users = file(&cluster, "hosts/node-1/config/logs-1/clickhouse/users.xml");
     assert!(users.contains("<ip>10.0.1.12/32</ip>"), "{users}");
     let secret = checked::<SecretName>("logs-owner-request-log-password");
-    assert_eq!(plan(&cluster, "hosts").rotations[&secret].turns.len(), 2);
+    assert_eq!(plan(&cluster, "hosts").rotations[&secret].steps.len(), 2);
 
     let login = "request_log:${LOGS_OWNER_REQUEST_LOG_PASSWORD}";
     let told = file(&cluster, "local/connections/web.env");

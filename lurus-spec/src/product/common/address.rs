@@ -9,7 +9,7 @@ use crate::model::{Host, HostRef};
 
 /// Where in the site an address leads.
 #[derive(Clone, Copy, PartialEq)]
-pub(in crate::product) enum Inside<'v> {
+pub(in crate::product) enum InternalDestination<'v> {
     /// A host with members.
     Host(HostRef),
     Loopback,
@@ -19,7 +19,7 @@ pub(in crate::product) enum Inside<'v> {
     Network(&'v Name),
 }
 
-impl<'v> Inside<'v> {
+impl<'v> InternalDestination<'v> {
     /// `address` is a DNS name or an IP address.
     pub(in crate::product) fn of(view: &View<'v>, address: &str) -> Option<Self> {
         let inventory = view.site.inventory;
@@ -65,7 +65,7 @@ impl<'v> Inside<'v> {
 }
 
 /// The label of a finding.
-impl fmt::Display for Inside<'_> {
+impl fmt::Display for InternalDestination<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Host(host) => write!(f, "this is an address of {host}"),

@@ -8,7 +8,7 @@ pub(super) mod sizing;
 
 use crate::literal::Port;
 use crate::model::{Upgrade, VersionStep};
-use crate::plan::{Ask, Member, Order, Probe, Text};
+use crate::plan::{Ask, Member, MemberCommand, Probe, Text};
 
 /// Of one option of a component, and of one list of a cluster.
 pub(super) const MAX_ENTRIES: usize = 2_000;
@@ -17,7 +17,7 @@ pub(super) const MAX_ENTRIES: usize = 2_000;
 pub(super) fn probe(port: &'static str, path: &str) -> Probe {
     Probe {
         port: port.into(),
-        asks: Ask::Http(path.to_owned()),
+        check: Ask::Http(path.to_owned()),
     }
 }
 
@@ -35,7 +35,7 @@ pub(super) fn inline_script<T: Into<Text>>(
 
 /// The same for a block of a runbook, where the arguments follow it.
 pub(super) fn runbook_script(script: &str) -> String {
-    crate::plan::runbook_words(["sh", "-c", &without_comments(script), "sh"])
+    crate::plan::quote_for_runbook(["sh", "-c", &without_comments(script), "sh"])
 }
 
 fn without_comments(script: &str) -> String {
@@ -60,10 +60,10 @@ pub(super) fn each_with_others(members: &[Member]) -> Vec<serde_json::Value> {
 }
 
 /// Asks each member who is connected to these of its ports, for programs that serve TLS at others.
-pub(super) fn connected_to(members: &[Member], ports: &[Port]) -> Vec<Order> {
+pub(super) fn connected_to(members: &[Member], ports: &[Port]) -> Vec<MemberCommand> {
     let ask = |member: &Member| {
         let script = ["sh", "-c", include_str!("connected.sh"), "connected.sh"].map(str::to_owned);
-        Order::new(
+        MemberCommand::new(
             &member.name,
             script.into_iter().chain(ports.iter().map(Port::to_string)),
         )
@@ -72,7 +72,7 @@ pub(super) fn connected_to(members: &[Member], ports: &[Port]) -> Vec<Order> {
 }
 
 /// Servers whose earlier releases do not read the data of later ones.
-pub(super) const fn never_back(image: &'static str) -> Upgrade {
+pub(super) const fn no_downgrade(image: &'static str) -> Upgrade {
     Upgrade {
         image,
         mark: "",

@@ -24,7 +24,7 @@ pub(in crate::product) fn on_each_host(
         .filter(|member| hosts.insert(&member.host))
         .map(|member| ClientProbe {
             component: component.clone(),
-            what: what.to_owned(),
+            description: what.to_owned(),
             member: member.clone(),
             is_on_host: false,
             command: command.to_vec(),

@@ -44,19 +44,19 @@ impl HostShare {
 
 /// The least that the hosts of a component have. Its members are equal, because any of them may have to take over.
 #[derive(Clone, Copy, Debug)]
-pub(in crate::product) struct Smallest<'a> {
+pub(in crate::product) struct MinHostSize<'a> {
     /// The host with the least memory.
     pub(in crate::product) memory: &'a Host,
     /// The host with the smallest disk.
     pub(in crate::product) disk: &'a Host,
     pub(in crate::product) cores: u32,
-    pub(in crate::product) has_solid_state_disks: bool,
+    pub(in crate::product) has_ssd: bool,
 }
 
-impl<'a> Smallest<'a> {
+impl<'a> MinHostSize<'a> {
     /// `None` if the component has no host of this site, which a rule reports.
     pub(in crate::product) fn of(meta: &Meta, site: &Site<'a>) -> Option<Self> {
-        let held = site.described.held.get(&meta.name.value);
+        let held = site.described.pinned.get(&meta.name.value);
         let hosts = || {
             let held = held.into_iter().flat_map(|members| members.values());
             meta.hosts()
@@ -68,7 +68,7 @@ impl<'a> Smallest<'a> {
             memory: hosts().min_by_key(|host| host.memory)?,
             disk: hosts().min_by_key(|host| host.disk)?,
             cores: hosts().map(|host| host.cores).min()?,
-            has_solid_state_disks: hosts().all(|host| {
+            has_ssd: hosts().all(|host| {
                 let kind = host.disk_kind.as_ref().map(|set| set.value);
                 matches!(kind, Some(DiskKind::Ssd | DiskKind::Nvme))
             }),

@@ -26,7 +26,7 @@ List such hosts in Consul's `.agents([…])`. A host with a server already has a
 
 fn registered(view: &View<'_>, report: &mut Report) {
     for (consul, declaration) in view.all::<Consul>() {
-        let own = &consul.meta.name.value;
+        let name = &consul.meta.name.value;
         let agents: BTreeSet<HostRef> = declaration
             .groups
             .iter()
@@ -34,7 +34,7 @@ fn registered(view: &View<'_>, report: &mut Report) {
             .collect();
         let mut unknown: BTreeMap<HostRef, BTreeSet<&Name>> = BTreeMap::new();
         for (component, group, member) in view.members() {
-            if name_of(component) != own && group.ready.is_some() && !agents.contains(&member.host)
+            if name_of(component) != name && group.ready.is_some() && !agents.contains(&member.host)
             {
                 unknown.entry(member.host).or_default().insert(&member.name);
             }
@@ -50,7 +50,7 @@ fn registered(view: &View<'_>, report: &mut Report) {
             .or(consul.meta.on.as_ref().map(|on| &on.origin))
             .unwrap_or(&consul.meta.name.origin);
         let finding = REGISTERED
-            .error(format!("`{own}` has no agent on {}", listed(hosts())))
+            .error(format!("`{name}` has no agent on {}", listed(hosts())))
             .primary(
                 place.clone(),
                 "these hosts have neither a server nor an agent",

@@ -17,7 +17,7 @@ pub(super) fn probes(name: &Name, lowering: &Lowering<'_>) -> Vec<ClientProbe> {
 
 /// Adds the probe's alert, if hosts report their probes.
 pub(super) fn with_alert(group: RuleGroup, site: &Site<'_>) -> RuleGroup {
-    if !site.hosts_told {
+    if !site.exports_host_metrics {
         return group;
     }
     let action = "The servers have probably lost their quorum, so the catalogue is out of date. `cargo xtask status` prints the error.";

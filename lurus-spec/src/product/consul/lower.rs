@@ -19,7 +19,7 @@ use crate::yaml::{Node, map, seq};
 const USER: &str = "100:1000";
 
 /// Time between two checks of an instance.
-const ASK_EVERY: &str = "10s";
+const CHECK_INTERVAL: &str = "10s";
 
 /// Time in which an instance has to answer a check.
 const ANSWER_WITHIN: &str = "3s";
@@ -32,7 +32,7 @@ enum Role {
 }
 
 /// A source address that no connection can have. To Consul, an empty list means everybody.
-const NOBODY: &str = "255.255.255.255/32";
+const DENY_ALL: &str = "255.255.255.255/32";
 
 /// Endpoints that hand out a secret on a mere GET: the gossip key, and keys of the service mesh, which snapshots contain too.
 const SECRET_ENDPOINTS: [&str; 4] = [
@@ -55,7 +55,7 @@ fn reload(state: Encryption) -> Cost {
 fn http_config(state: Encryption) -> Node {
     match state.allows_plain() {
         true => map([("allow_write_http_from", ["127.0.0.0/8"])]),
-        false => map([("allow_write_http_from", [NOBODY])])
+        false => map([("allow_write_http_from", [DENY_ALL])])
             .with("block_endpoints", seq(SECRET_ENDPOINTS)),
     }
 }
@@ -131,10 +131,10 @@ fn agents(
     let start = Body::Lines(start.into());
     let key = Symbol::Secret(meta.secret("gossip-key"));
     let http = Symbol::OwnPort(HTTP.into());
-    let own = format!("127.0.0.1:{http}");
+    let local_address = format!("127.0.0.1:{http}");
     let soft_limit = format!("{}B", limits.memory.bytes() / 10 * 9);
     let at = match state.is_served() {
-        true => own.clone(),
+        true => local_address.clone(),
         false => format!("{}:{http}", Symbol::OwnAddress),
     };
     let leader = format!("wget -q -T 3 -O - http://{at}/v1/status/leader | grep -q :");
@@ -154,7 +154,7 @@ fn agents(
     }
     let tls = tls.or_else(|| lowering.observing(Cost::Restart));
     // For checks. With `ca_file` instead, a server would tell the others that it serves TLS itself.
-    let authority = tls
+    let ca = tls
         .as_ref()
         .map(|_| (checked("SSL_CERT_FILE"), Tls::AUTHORITY.into()));
     Workload {
@@ -169,12 +169,12 @@ fn agents(
         env: [
             (checked("CONSUL_GOSSIP_KEY"), key.into()),
             // For the commands of operators, and for `consul reload`.
-            (checked("CONSUL_HTTP_ADDR"), own.into()),
+            (checked("CONSUL_HTTP_ADDR"), local_address.into()),
             // The runtime frees memory sooner when it comes near this limit, so that the agent is not killed.
             (checked("GOMEMLIMIT"), soft_limit.into()),
         ]
         .into_iter()
-        .chain(authority)
+        .chain(ca)
         .collect(),
         config: vec![ConfigDir {
             mount: checked("/etc/consul/agent"),
@@ -203,7 +203,7 @@ fn agents(
         scratch: vec![checked("/tmp")],
         // Other servers keep this address in their data.
         stable_address: true,
-        remembered: (role == Role::Server && members.len() > 1).then(operations::remembered),
+        stored_peers: (role == Role::Server && members.len() > 1).then(operations::stored_peers),
         published: match role {
             Role::Server => vec![api(state).into()],
             Role::Client => Vec::new(),
@@ -340,7 +340,7 @@ impl Registration<'_> {
         let Self { member, name, .. } = self;
         let offered = lowering.peer(self.group, member, &self.port);
         let probed = lowering.peer(self.group, member, &self.ready.port);
-        let check = match &self.ready.asks {
+        let check = match &self.ready.check {
             Ask::Http(path) if lowering.is_tls(self.group, &self.ready.port) => {
                 ("http", format!("https://{probed}{path}"))
             }
@@ -348,14 +348,14 @@ impl Registration<'_> {
             Ask::Tcp => ("tcp", probed.to_string()),
         };
         let headers = lowering.probe_headers(self.group);
-        let has_headers = self.ready.asks != Ask::Tcp && !headers.is_empty();
+        let has_headers = self.ready.check != Ask::Tcp && !headers.is_empty();
         let headers = headers
             .into_iter()
             .map(|(name, value)| (name, seq([value])));
         let check = map([check])
             .with_some("header", has_headers.then(|| map(headers)))
             .with("name", "ready")
-            .with("interval", ASK_EVERY)
+            .with("interval", CHECK_INTERVAL)
             .with("timeout", ANSWER_WITHIN);
         let id = if name == self.group.as_str() {
             member.name.to_string()

@@ -5,7 +5,7 @@ use serde_json::json;
 use crate::component::Lowering;
 use crate::localization::Words;
 use crate::plan::{
-    Details, MemberSteps, Membership, MembershipContract, MostMembers, Resizing, Text, Transfer,
+    Details, MemberSteps, Membership, MembershipContract, ResizeLimit, Resizing, Text, Transfer,
 };
 use crate::product::common::{each_with_others, inline_script, quorum_recovery, runbook_script};
 use crate::product::consul::Consul;
@@ -78,7 +78,7 @@ pub(super) fn resizing(staying: usize) -> Resizing {
         joining: None,
         leaving: MemberSteps {
             steps,
-            most: (staying > 1).then(|| (MostMembers::Count(staying - 1), too_many)),
+            most: (staying > 1).then(|| (ResizeLimit::Count(staying - 1), too_many)),
         },
     }
 }

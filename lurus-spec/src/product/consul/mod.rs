@@ -23,19 +23,20 @@ mod tests;
 
 use std::borrow::Borrow;
 
-use crate::component::monitoring::{Observed, Observer};
+use crate::component::monitoring::{Observer, ObserverTarget};
 use crate::component::{
-    ChangedDefault, Cluster, Component, Data, Declaration, Endpoint, EndpointRef, Group,
-    GroupMember, Lowering, Need, Pause, Quorum, Reach, SecretDeclaration, Site, Speaks, Survival,
+    ChangedDefault, Cluster, Component, Data, Declaration, Endpoint, EndpointRef, FailoverTime,
+    Group, GroupMember, Lowering, Need, Quorum, Reach, SecretDeclaration, Site, Speaks, Survival,
     Transport, place, place_by_host,
 };
 use crate::literal::{Duration, Name, Port, Size};
 use crate::localization::Words;
 use crate::model::{Described, Encryption, HostRef, Meta, Setting, Upgrade, VersionStep};
 use crate::plan::{
-    ClientAccess, Details, Encrypted, PlatformService, PortName, Procedure, Rotation, Workload,
+    ClientAccess, Details, EncryptionState, PlatformService, PortName, Procedure, Rotation,
+    Workload,
 };
-use crate::product::common::{connected_to, never_back, probe};
+use crate::product::common::{connected_to, no_downgrade, probe};
 use crate::report::Origin;
 
 pub(crate) use check::RULES;
@@ -109,14 +110,14 @@ impl ConsulRef {
 }
 
 impl Consul {
-    pub(in crate::product) fn pause() -> Pause {
-        Pause {
+    pub(in crate::product) fn pause() -> FailoverTime {
+        FailoverTime {
             steps: vec![(
                 Duration::secs(10),
                 "the servers elect a leader, and agents find it",
             )],
-            leaves_out: vec!["blocking queries that wait at the lost server"],
-            ..Pause::default()
+            exclusions: vec!["blocking queries that wait at the lost server"],
+            ..FailoverTime::default()
         }
     }
 
@@ -195,7 +196,7 @@ impl Component for Consul {
             transport: if state.is_used() {
                 Transport::Encrypted
             } else {
-                Transport::Plain
+                Transport::Plaintext
             },
             ..Endpoint::new(name, "serf", group.clone(), GOSSIP, Reach::Each)
         };
@@ -264,7 +265,7 @@ impl Component for Consul {
                 .iter()
                 .map(|group| Observer {
                     group: group.name.clone(),
-                    sees: Observed::Readiness,
+                    scope: ObserverTarget::Readiness,
                 })
                 .collect(),
             metrics: monitoring::metrics(&groups, api(state)),
@@ -304,21 +305,21 @@ impl Component for Consul {
         ChangedDefault::of_open_store(&self.meta.name.value, cluster, effect, true)
     }
 
-    fn encrypted(&self, lowering: &Lowering<'_>) -> Encrypted {
+    fn encrypted(&self, lowering: &Lowering<'_>) -> EncryptionState {
         let agents = (!self.agents.is_empty()).then(|| self.agents_name());
         let groups = [&self.meta.name.value].into_iter().chain(&agents);
         let ports = [self.http_port_or_default().value];
         let asked = groups.flat_map(|group| connected_to(lowering.members(group), &ports));
-        Encrypted {
-            plain_clients: asked.collect(),
-            ..Encrypted::default()
+        EncryptionState {
+            plaintext_clients: asked.collect(),
+            ..EncryptionState::default()
         }
     }
 
     fn upgrades(&self) -> &'static [Upgrade] {
         const {
             &[
-                never_back("consul"),
+                no_downgrade("consul"),
                 Upgrade {
                     image: "consul",
                     mark: "",

@@ -4,7 +4,7 @@ use serde_json::json;
 
 use crate::component::Lowering;
 use crate::localization::Words;
-use crate::plan::{Procedure, Remembered, runbook};
+use crate::plan::{Procedure, StoredPeers, runbook};
 use crate::product::consul::{Consul, SERVER};
 
 pub(super) fn operations(consul: &Consul, lowering: &Lowering<'_>) -> Vec<Procedure> {
@@ -27,8 +27,8 @@ pub(super) fn operations(consul: &Consul, lowering: &Lowering<'_>) -> Vec<Proced
 }
 
 /// The addresses of other servers that each server keeps in its data. Servers find each other again even if all move at once.
-pub(super) fn remembered() -> Remembered {
-    Remembered {
+pub(super) fn stored_peers() -> StoredPeers {
+    StoredPeers {
         port: SERVER.into(),
         option: (
             "server_port",

@@ -13,7 +13,7 @@ pub(super) fn rotations(consul: &Consul, lowering: &Lowering<'_>) -> Vec<Rotatio
         // The script is no file of the agents, because another file would cost them a new container on some targets.
         let script = include_str!("keyring.sh");
         let command = ["sh", "-c", script, "keyring.sh", method];
-        RotationStep::Tell {
+        RotationStep::Exec {
             says: Words::new(english, chinese),
             // It passes the key on to all the others.
             members: servers.iter().take(1).cloned().collect(),
@@ -26,7 +26,7 @@ pub(super) fn rotations(consul: &Consul, lowering: &Lowering<'_>) -> Vec<Rotatio
             "Agents accept both keys until each has restarted with the new one. When the leader stops, the others elect a new one within a few seconds.",
             "各代理在以新密钥重新启动之前同时接受两个密钥。leader 停止时，其他服务器会在几秒内选出新的 leader。",
         ),
-        turns: vec![
+        steps: vec![
             tell(
                 "Install the new key on every agent",
                 "让每个代理接受新密钥",

@@ -116,11 +116,11 @@ fn servers_are_heard_elsewhere_once_they_were_given_up() {
 fn agents_have_both_keys_before_one_of_them_starts_with_the_new_one() {
     let plan = plan(&six(3), "hosts");
     let rotation = &plan.rotations[&checked::<SecretName>("consul-gossip-key")];
-    let told = |turn: &RotationStep| match turn {
-        RotationStep::Tell { command, .. } => command.last().cloned(),
+    let told = |rotation_step: &RotationStep| match rotation_step {
+        RotationStep::Exec { command, .. } => command.last().cloned(),
         RotationStep::Recreate { .. } | RotationStep::RecreateClients => None,
     };
-    let told: Vec<Option<String>> = rotation.turns.iter().map(told).collect();
+    let told: Vec<Option<String>> = rotation.steps.iter().map(told).collect();
     let [accept, send] = ["POST", "PUT"].map(|method| Some(method.to_owned()));
     assert_eq!(told, [accept, send, None, None]);
 }

@@ -6,13 +6,13 @@ use crate::product::etcd::Etcd;
 use crate::report::Report;
 
 /// The longest election timeout that etcd accepts.
-const LONGEST_ELECTION: Duration = Duration::secs(50);
+const MAX_ELECTION_TIMEOUT: Duration = Duration::secs(50);
 
 /// Room for the records of a few components that elect their leader, with an hour of former values.
-const LEAST_QUOTA: Size = Size::mib(16);
+const MIN_QUOTA: Size = Size::mib(16);
 
 /// The rules of this product, by code.
-pub(crate) const RULES: &[Rule] = &[TIMING, ROOM, CLIENTS];
+pub(crate) const RULES: &[Rule] = &[TIMING, CAPACITY, CLIENTS];
 
 const TIMING: Rule = Rule {
     code: "L0602",
@@ -28,7 +28,7 @@ one data centre, 250 ms and 2500 ms between busy virtual machines.",
     check: Check::Described(timing),
 };
 
-const ROOM: Rule = Rule {
+const CAPACITY: Rule = Rule {
     code: "L0612",
     ensures: "Ensure etcd deletes old revisions, so that its data stays within its quota.",
     explain: r#"etcd keeps every revision of a key until it is compacted. When the data reaches `quota`, all members refuse writes, and
@@ -38,7 +38,7 @@ or immediately.
 
 Write `.compaction_retention("1h")` and `.quota("2GiB")`, or leave both out."#,
     source: "etcd, Maintenance: auto compaction, space quota; 0 disables auto compaction",
-    check: Check::Described(room),
+    check: Check::Described(check_capacity),
 };
 
 const CLIENTS: Rule = Rule {
@@ -78,26 +78,28 @@ fn clients(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn room(view: &View<'_>, report: &mut Report) {
+fn check_capacity(view: &View<'_>, report: &mut Report) {
     for (etcd, _) in view.all::<Etcd>() {
         let name = &etcd.meta.name.value;
         let retention = etcd.compaction_retention.as_ref();
         if let Some(set) = retention.filter(|set| set.value.as_secs() == 0) {
             report.push(
-                ROOM.error(format!(
-                    "`{name}` would keep every revision, until it refuses writes"
-                ))
-                .primary(set.origin.clone(), "etcd reads less than a second as never")
-                .help("write `.compaction_retention(\"1h\")`, or leave it out"),
+                CAPACITY
+                    .error(format!(
+                        "`{name}` would keep every revision, until it refuses writes"
+                    ))
+                    .primary(set.origin.clone(), "etcd reads less than a second as never")
+                    .help("write `.compaction_retention(\"1h\")`, or leave it out"),
             );
         }
-        if let Some(set) = etcd.quota.as_ref().filter(|set| set.value < LEAST_QUOTA) {
+        if let Some(set) = etcd.quota.as_ref().filter(|set| set.value < MIN_QUOTA) {
             let why = match set.value.bytes() {
                 0 => "etcd reads 0 as its own default",
                 _ => "its members refuse writes above this size",
             };
             report.push(
-                ROOM.error(format!("`{name}` has too small a quota"))
+                CAPACITY
+                    .error(format!("`{name}` has too small a quota"))
                     .primary(set.origin.clone(), why)
                     .help("write `.quota(\"2GiB\")`, or leave it out"),
             );
@@ -111,7 +113,7 @@ fn timing(view: &View<'_>, report: &mut Report) {
         let heartbeat = etcd.heartbeat_or_default().value;
         let (election, origin) = etcd.election().into_parts();
         let times = |times: u64| Duration::millis(heartbeat.as_millis().saturating_mul(times));
-        let longer = if times(10) <= LONGEST_ELECTION {
+        let longer = if times(10) <= MAX_ELECTION_TIMEOUT {
             format!("write `.election_timeout(\"{}\")`", times(10))
         } else {
             // For so long a heartbeat, no election timeout that etcd accepts is long enough.
@@ -120,7 +122,7 @@ fn timing(view: &View<'_>, report: &mut Report) {
         let (finding, help) = if heartbeat.as_millis() == 0 {
             let title = format!("`{name}` cannot start with a heartbeat interval of 0");
             (TIMING.error(title), "write `.heartbeat(\"100ms\")`".into())
-        } else if election > LONGEST_ELECTION {
+        } else if election > MAX_ELECTION_TIMEOUT {
             let title = format!(
                 "`{name}` has an election timeout of {election}, but etcd accepts at most 50s"
             );

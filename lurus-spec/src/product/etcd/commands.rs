@@ -88,10 +88,10 @@ pub(super) fn at(address: &Symbol, port: &'static str) -> String {
     format!("{address}:{}", Symbol::OwnPort(port.into()))
 }
 
-pub(super) fn etcdctl(state: Encryption, endpoint: impl Display, words: &[&str]) -> Vec<String> {
+pub(super) fn etcdctl(state: Encryption, endpoint: impl Display, args: &[&str]) -> Vec<String> {
     let endpoints = format!("--endpoints={}://{endpoint}", tls::scheme(state));
-    let words = ["etcdctl", &endpoints]
+    let args = ["etcdctl", &endpoints]
         .into_iter()
-        .chain(words.iter().copied());
-    words.map(str::to_owned).collect()
+        .chain(args.iter().copied());
+    args.map(str::to_owned).collect()
 }

@@ -8,7 +8,7 @@ use crate::plan::{
 };
 use crate::product::common::probe;
 use crate::product::etcd::commands::{NEW, at, command, etcdctl};
-use crate::product::etcd::operations::remembered;
+use crate::product::etcd::operations::stored_peers;
 use crate::product::etcd::{CLIENT, Etcd, MEMORY, METRICS, scaling};
 use crate::yaml::{Node, map, seq};
 
@@ -59,7 +59,7 @@ pub(super) fn lower(etcd: &Etcd, lowering: &Lowering<'_>) -> Vec<Workload> {
             needed: Duration::secs(5),
         },
         unprivileged: Some((1000, 1000)),
-        remembered: (members > 1).then(|| remembered(state)),
+        stored_peers: (members > 1).then(|| stored_peers(state)),
         resizing: Some(scaling::resizing(members)),
         membership: scaling::membership(etcd, lowering),
         ..lowering.workload(

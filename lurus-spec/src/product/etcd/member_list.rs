@@ -3,14 +3,14 @@
 use super::commands::{self, etcdctl};
 use super::{CLIENT, Etcd, tls};
 use crate::component::Lowering;
-use crate::plan::member_list::{Entry, Listed, MemberList};
-use crate::plan::{Order, Symbol};
+use crate::plan::member_list::{Entry, ListedMember, MemberList};
+use crate::plan::{MemberCommand, Symbol};
 
 pub(super) fn of(etcd: &Etcd, lowering: &Lowering<'_>) -> MemberList {
     let name = &etcd.meta.name.value;
     let state = lowering.site.encryption(name);
     let endpoint = commands::at(&Symbol::OwnAddress, CLIENT);
-    let member = |words: &[&str]| etcdctl(state, &endpoint, &[&["member"], words].concat());
+    let member = |args: &[&str]| etcdctl(state, &endpoint, &[&["member"], args].concat());
     let entries = lowering
         .peers(name, tls::peer_port(state))
         .into_iter()
@@ -19,7 +19,7 @@ pub(super) fn of(etcd: &Etcd, lowering: &Lowering<'_>) -> MemberList {
             let urls = format!("--peer-urls={url}");
             let entry = Entry {
                 admit: member(&["add", peer.name.as_str(), "--learner", &urls]),
-                readdress: member(&["update", Order::FOUND, &urls]),
+                readdress: member(&["update", MemberCommand::FOUND, &urls]),
                 line: format!("([0-9a-f]+), [a-z]+, [^,]*, [a-z]+:..{peer}, [^ ]*, true(, .*)?"),
                 peer: format!("{}={url}", peer.name),
             };
@@ -34,15 +34,15 @@ pub(super) fn of(etcd: &Etcd, lowering: &Lowering<'_>) -> MemberList {
     MemberList {
         list: member(&["list"]),
         read,
-        remove: member(&["remove", Order::FOUND]),
-        promote: member(&["promote", Order::FOUND]),
+        remove: member(&["remove", MemberCommand::FOUND]),
+        promote: member(&["promote", MemberCommand::FOUND]),
         first_start: first_start.collect(),
         joined: "ready to serve client requests",
         entries: entries.collect(),
     }
 }
 
-fn read(text: &str) -> Vec<Listed> {
+fn read(text: &str) -> Vec<ListedMember> {
     let members = text.lines().filter_map(|line| {
         let columns: Vec<&str> = line.trim().split(", ").collect();
         let [id, "started" | "unstarted", name, urls, _, is_learner, ..] = columns[..] else {
@@ -51,7 +51,7 @@ fn read(text: &str) -> Vec<Listed> {
         let addresses = urls
             .split(',')
             .filter_map(|url| url.split(['/', ':']).nth(3));
-        Some(Listed {
+        Some(ListedMember {
             id: id.to_owned(),
             name: name.to_owned(),
             addresses: addresses.map(str::to_owned).collect(),
@@ -68,7 +68,7 @@ mod tests {
         let list = super::read(
             "a1, started, etcd-1, http://10.0.0.1:2380,https://10.0.0.9:2382, https://10.0.0.1:2379, false\nb2, unstarted, , https://10.0.0.4:2382, , true, a later column\n",
         );
-        let shown = list.iter().map(|one| {
+        let display = list.iter().map(|one| {
             format!(
                 "{} {} {} {}",
                 one.id,
@@ -78,7 +78,7 @@ mod tests {
             )
         });
         assert_eq!(
-            Vec::from_iter(shown),
+            Vec::from_iter(display),
             ["a1 etcd-1 10.0.0.1+10.0.0.9 true", "b2  10.0.0.4 false"]
         );
     }

@@ -19,15 +19,15 @@ mod tls;
 mod tests;
 
 use crate::component::{
-    ChangedDefault, Cluster, Component, Data, Declaration, Endpoint, EndpointRef, Group, Lowering,
-    Pause, Quorum, Reach, Site, Speaks, Survival, Transport, place,
+    ChangedDefault, Cluster, Component, Data, Declaration, Endpoint, EndpointRef, FailoverTime,
+    Group, Lowering, Quorum, Reach, Site, Speaks, Survival, Transport, place,
 };
 use crate::guarantees::Kind;
 use crate::literal::{Duration, Port, Size};
 use crate::localization::Words;
 use crate::model::{Meta, Setting, Upgrade, VersionStep};
 use crate::plan::{
-    ClientAccess, Comparison, Details, Encrypted, PlatformService, Procedure, Workload,
+    ClientAccess, Details, DriftCheck, EncryptionState, PlatformService, Procedure, Workload,
 };
 use crate::product::common::probe;
 
@@ -82,19 +82,19 @@ impl EtcdRef {
 }
 
 impl Etcd {
-    pub(in crate::product) fn pause(&self) -> Pause {
+    pub(in crate::product) fn pause(&self) -> FailoverTime {
         let timeout = self.election().value.as_millis();
-        Pause {
+        FailoverTime {
             steps: vec![(
                 Duration::millis(timeout.saturating_mul(2)),
                 "the members elect a leader (2 × election_timeout)",
             )],
-            remedy: Some("write a shorter `.election_timeout(…)`".to_owned()),
+            fix_advice: Some("write a shorter `.election_timeout(…)`".to_owned()),
             client_setting: Some(Words::new(
                 "a request timeout, as Patroni does",
                 "请求超时（Patroni 已设置）",
             )),
-            ..Pause::default()
+            ..FailoverTime::default()
         }
     }
 
@@ -190,13 +190,16 @@ impl Component for Etcd {
     fn changed_defaults(&self, cluster: &Cluster) -> Vec<ChangedDefault> {
         let name = &self.meta.name.value;
         // A rollout updates the clients in the cluster. A platform's own tools would skip the steps that keep the quorum.
-        let is_kept = cluster.kept.iter().any(|(kept, _)| kept == name);
+        let is_kept = cluster
+            .retained_components
+            .iter()
+            .any(|(kept, _)| kept == name);
         let needs_consent = is_kept || !self.meta.open_to.is_empty();
         let effect = "clients then need a certificate from the cluster's CA, which Patroni gets; only `rollout` keeps the quorum on the way";
         ChangedDefault::of_open_store(name, cluster, effect, needs_consent)
     }
 
-    fn encrypted(&self, lowering: &Lowering<'_>) -> Encrypted {
+    fn encrypted(&self, lowering: &Lowering<'_>) -> EncryptionState {
         tls::encrypted(self, lowering)
     }
 
@@ -206,8 +209,8 @@ impl Component for Etcd {
 
     fn lower_details(&self, lowering: &Lowering<'_>, details: &mut Details) {
         if tls::authenticates_clients(self, lowering) {
-            let mut own = details.about(&self.meta.name.value, Kind::Reach);
-            own.ensures("client certificates on TLS connections");
+            let mut writer = details.about(&self.meta.name.value, Kind::Reach);
+            writer.ensures("client certificates on TLS connections");
         }
         operations::automate(self, lowering, details);
     }
@@ -220,7 +223,7 @@ impl Component for Etcd {
         operations::operations(self, lowering)
     }
 
-    fn comparisons(&self, lowering: &Lowering<'_>) -> Vec<Comparison> {
+    fn comparisons(&self, lowering: &Lowering<'_>) -> Vec<DriftCheck> {
         scaling::comparisons(self, lowering)
     }
 }

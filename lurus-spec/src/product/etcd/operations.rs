@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use crate::component::Lowering;
 use crate::localization::Words;
 use crate::model::Encryption;
-use crate::plan::{Details, Procedure, Remembered, Text, runbook, runbook_words};
+use crate::plan::{Details, Procedure, StoredPeers, Text, quote_for_runbook, runbook};
 use crate::product::etcd::commands;
 use crate::product::etcd::{CLIENT, Etcd, tls};
 
@@ -40,8 +40,8 @@ fn data(etcd: &Etcd, lowering: &Lowering<'_>) -> Option<Value> {
     let count = clients.len();
     // Its command, in a cluster of the first `members` that already exists.
     let command = |members| {
-        let words = commands::command(etcd, lowering, commands::EXISTING, members);
-        runbook_words(words.iter().map(Text::tokens))
+        let args = commands::command(etcd, lowering, commands::EXISTING, members);
+        quote_for_runbook(args.iter().map(Text::tokens))
     };
     let members = (1..).zip(clients.iter().zip(&peers));
     let members = members.map(|(number, (client, peer))| {
@@ -74,13 +74,13 @@ fn data(etcd: &Etcd, lowering: &Lowering<'_>) -> Option<Value> {
 }
 
 /// The addresses of other members that each member keeps in its data: `--initial-cluster` is used only at the first start.
-pub(super) fn remembered(state: Encryption) -> Remembered {
+pub(super) fn stored_peers(state: Encryption) -> StoredPeers {
     let usual = Etcd::new("etcd");
     let scheme = tls::scheme(state);
     let tell = format!(
         "`etcdctl member update MEMBER_ID --peer-urls={scheme}://OLD_PEER,{scheme}://NEW_PEER`"
     );
-    Remembered {
+    StoredPeers {
         port: tls::peer_port(state).into(),
         option: match state.is_used() {
             true => ("tls_peer_port", usual.tls_peer_port_or_default().value),

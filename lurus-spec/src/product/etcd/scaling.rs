@@ -9,8 +9,8 @@ use crate::component::{Lowering, Peer};
 use crate::literal::Name;
 use crate::localization::Words;
 use crate::plan::{
-    Comparison, Joining, Lookup, MemberSteps, Membership, MembershipContract, MostMembers, Order,
-    Resizing, Transfer,
+    DriftCheck, JoinMethod, MemberCommand, MemberSteps, Membership, MembershipContract,
+    OutputLookup, ResizeLimit, Resizing, Transfer,
 };
 use crate::product::etcd::commands::{self, etcdctl};
 use crate::product::etcd::{CLIENT, Etcd, tls};
@@ -40,7 +40,7 @@ pub(super) fn resizing(members: usize) -> Resizing {
                 "不要用通常的命令启动它：先用 `etcdctl member add` 让它加入，逐个成员进行；步骤见运维手册",
             ),
             most: Some((
-                MostMembers::Count(minority),
+                ResizeLimit::Count(minority),
                 Words::new(
                     format!(
                         "with the usual command, this many new members would form a second, empty cluster: add at most {minority} in one change, or join each one before you apply it"
@@ -56,7 +56,7 @@ pub(super) fn resizing(members: usize) -> Resizing {
                 "before it stops, remove it with `etcdctl member remove`, one member at a time; the runbook has the steps",
                 "在停止它之前，先用 `etcdctl member remove` 把它移出集群，逐个成员进行；步骤见运维手册",
             ),
-            most: Some((MostMembers::Count(spare), too_many_leave)),
+            most: Some((ResizeLimit::Count(spare), too_many_leave)),
         },
     }
 }
@@ -64,10 +64,10 @@ pub(super) fn resizing(members: usize) -> Resizing {
 /// The commands behind these steps. The first member gets them: it never joins or leaves.
 pub(super) fn membership(etcd: &Etcd, lowering: &Lowering<'_>) -> MembershipContract {
     let peers = lowering.peers(&etcd.meta.name.value, CLIENT);
-    let list = peers.first().map(|keeper| List {
+    let list = peers.first().map(|coordinator| List {
         etcd,
         lowering,
-        keeper,
+        coordinator,
     });
     let joins = list
         .iter()
@@ -85,13 +85,13 @@ pub(super) fn membership(etcd: &Etcd, lowering: &Lowering<'_>) -> MembershipCont
 }
 
 /// The others remember a member that has lost its disk, and refuse a blank one in its place: it has to leave and join again.
-fn rejoins(etcd: &Etcd, lowering: &Lowering<'_>) -> BTreeMap<Name, Joining> {
+fn rejoins(etcd: &Etcd, lowering: &Lowering<'_>) -> BTreeMap<Name, JoinMethod> {
     let peers = lowering.peers(&etcd.meta.name.value, CLIENT);
     let rejoins = (0..peers.len()).filter_map(|at| {
         let list = List {
             etcd,
             lowering,
-            keeper: peers.get(usize::from(at == 0))?,
+            coordinator: peers.get(usize::from(at == 0))?,
         };
         Some(list.joining(at, peers.len()))
     });
@@ -102,32 +102,35 @@ fn rejoins(etcd: &Etcd, lowering: &Lowering<'_>) -> BTreeMap<Name, Joining> {
 struct List<'a> {
     etcd: &'a Etcd,
     lowering: &'a Lowering<'a>,
-    keeper: &'a Peer,
+    coordinator: &'a Peer,
 }
 
 impl List<'_> {
-    fn order(&self, words: &[&str]) -> Order {
+    fn order(&self, args: &[&str]) -> MemberCommand {
         let state = self.lowering.site.encryption(&self.etcd.meta.name.value);
-        Order::new(&self.keeper.name, etcdctl(state, self.keeper, words))
+        MemberCommand::new(
+            &self.coordinator.name,
+            etcdctl(state, self.coordinator, args),
+        )
     }
 
-    fn removal(&self, line: &str) -> Order {
-        Order {
-            lookup: Some(Lookup {
+    fn removal(&self, line: &str) -> MemberCommand {
+        MemberCommand {
+            lookup: Some(OutputLookup {
                 command: self.order(&["member", "list"]).command,
                 line: format!("([0-9a-f]+), [a-z]+, {line}, .*"),
             }),
-            ..self.order(&["member", "remove", Order::FOUND])
+            ..self.order(&["member", "remove", MemberCommand::FOUND])
         }
     }
 
     /// How the member at this place joins, so that the cluster has this number of members.
-    fn joining(&self, at: usize, members: usize) -> (Name, Joining) {
+    fn joining(&self, at: usize, members: usize) -> (Name, JoinMethod) {
         let name = &self.etcd.meta.name.value;
         let state = self.lowering.site.encryption(name);
         let peer = &self.lowering.peers(name, tls::peer_port(state))[at];
         let urls = format!("--peer-urls={}://{peer}", tls::scheme(state));
-        let joining = Joining {
+        let joining = JoinMethod {
             // Until it has started, it has no name on the list.
             forget: self.removal(&format!("[^,]*, [a-z]+:..{peer}")),
             admit: self.order(&["member", "add", peer.name.as_str(), &urls]),
@@ -139,13 +142,13 @@ impl List<'_> {
 }
 
 /// The image has no shell, so this says only what one command does: it prints a line for each alarm, and otherwise nothing.
-pub(super) fn comparisons(etcd: &Etcd, lowering: &Lowering<'_>) -> Vec<Comparison> {
+pub(super) fn comparisons(etcd: &Etcd, lowering: &Lowering<'_>) -> Vec<DriftCheck> {
     let name = &etcd.meta.name.value;
     let peers = lowering.peers(name, CLIENT);
     let endpoints: Vec<String> = peers.iter().map(Peer::to_string).collect();
     let state = lowering.site.encryption(name);
     let endpoints = endpoints.join(&format!(",{}://", tls::scheme(state)));
-    let compared = Comparison {
+    let compared = DriftCheck {
         what: Words::new("etcd alarms", "etcd 的告警"),
         members: peers.into_iter().map(|peer| peer.name).collect(),
         command: etcdctl(state, endpoints, &["alarm", "list"]),

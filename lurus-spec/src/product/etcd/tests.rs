@@ -5,7 +5,7 @@ use crate::component::Cluster;
 use crate::fixture::{self, NODES, SIX, cluster, cluster_of_six, codes, plan};
 use crate::literal::{EnvName, Name};
 use crate::model::Encryption;
-use crate::plan::{Act, ProcedureKind, Text, checked};
+use crate::plan::{MemberAction, ProcedureKind, Text, checked};
 use crate::product::etcd::Etcd;
 use crate::product::postgres::Patroni;
 
@@ -53,9 +53,9 @@ fn members_name_each_other_as_each_target_addresses_them() {
     cluster.add(Etcd::new("etcd").on(NODES));
     let command = |target| {
         let plan = plan(&cluster, target);
-        let words = plan.workloads[0].command.iter();
-        let words = words.map(|text| text.resolve(|symbol| format!("<{symbol:?}>")));
-        words.collect::<Vec<_>>().join("\n")
+        let args = plan.workloads[0].command.iter();
+        let args = args.map(|text| text.resolve(|symbol| format!("<{symbol:?}>")));
+        args.collect::<Vec<_>>().join("\n")
     };
     assert!(command("hosts").contains("etcd-2=https://10.0.1.12:2382"));
     assert!(command("local").contains("etcd-2=https://etcd-2:2382"));
@@ -121,7 +121,7 @@ fn a_majority_does_not_move_without_consent() {
 fn a_member_without_peers_moves_as_it_likes() {
     let mut cluster = cluster().disposable();
     cluster.add(Etcd::new("etcd").on([NODES[0]]));
-    assert_eq!(plan(&cluster, "hosts").workloads[0].remembered, None);
+    assert_eq!(plan(&cluster, "hosts").workloads[0].stored_peers, None);
 }
 
 /// The commands with which members join a running cluster, as the book has them.
@@ -132,13 +132,13 @@ fn joining(members: usize) -> Vec<String> {
     let procedures = plan.operations.values().flatten();
     let growing = procedures.filter(|procedure| procedure.kind == ProcedureKind::Resize);
     let steps = growing.flat_map(|procedure| &procedure.steps);
-    let acts = steps.flat_map(|step| &step.acts);
+    let acts = steps.flat_map(|step| &step.actions);
     let instead = acts.filter_map(|(member, act)| {
-        let Act::Instead(words) = act else {
+        let MemberAction::Instead(args) = act else {
             return None;
         };
-        let words: Vec<String> = words.iter().map(Text::tokens).collect();
-        Some(format!("{member} {}", words.join(" ")))
+        let args: Vec<String> = args.iter().map(Text::tokens).collect();
+        Some(format!("{member} {}", args.join(" ")))
     });
     instead.collect()
 }

@@ -2,7 +2,7 @@
 
 use crate::component::Lowering;
 use crate::model::Encryption;
-use crate::plan::{Encrypted, Lookup, Order};
+use crate::plan::{EncryptionState, MemberCommand, OutputLookup};
 use crate::product::etcd::{CLIENT, Etcd, PEER, PEER_TLS};
 
 /// The scheme that clients and members use in this state.
@@ -31,7 +31,7 @@ pub(super) fn authenticates_clients(etcd: &Etcd, lowering: &Lowering<'_>) -> boo
 }
 
 /// Between the two states in which members listen on both ports, the cluster is told which one to use.
-pub(super) fn encrypted(etcd: &Etcd, lowering: &Lowering<'_>) -> Encrypted {
+pub(super) fn encrypted(etcd: &Etcd, lowering: &Lowering<'_>) -> EncryptionState {
     let name = &etcd.meta.name.value;
     let state = lowering.site.encryption(name);
     let peers = lowering.peers(name, peer_port(state));
@@ -44,21 +44,21 @@ pub(super) fn encrypted(etcd: &Etcd, lowering: &Lowering<'_>) -> Encrypted {
             &endpoints,
             "member",
             "update",
-            Order::FOUND,
+            MemberCommand::FOUND,
             &urls,
         ];
         let list = ["etcdctl", &endpoints, "member", "list"];
-        Order {
-            lookup: Some(Lookup {
+        MemberCommand {
+            lookup: Some(OutputLookup {
                 command: list.map(str::to_owned).to_vec(),
                 line: format!("([0-9a-f]+), started, {}, .*", peer.name),
             }),
-            ..Order::new(&peer.name, update)
+            ..MemberCommand::new(&peer.name, update)
         }
     });
-    let mut encrypted = Encrypted {
+    let mut encrypted = EncryptionState {
         authenticates_clients: authenticates_clients(etcd, lowering),
-        ..Encrypted::default()
+        ..EncryptionState::default()
     };
     match state {
         Encryption::Accepted => encrypted.rising = orders.collect(),

@@ -7,11 +7,16 @@ use serde_json::Value;
 use crate::component::{Check, Rule, View, name_of};
 use crate::localization::listed;
 use crate::model::Setting;
-use crate::product::grafana::{Grafana, OwnDashboard, import, routes};
+use crate::product::grafana::{CustomDashboard, Grafana, import, routes};
 use crate::report::{Diagnostic, Report};
 
 /// The rules of this product, by code.
-pub(crate) const RULES: &[Rule] = &[SOURCE, OWN, routes::SESSIONS, routes::SUB_PATH];
+pub(crate) const RULES: &[Rule] = &[
+    SOURCE,
+    CUSTOM_DASHBOARDS,
+    routes::SESSIONS,
+    routes::SUB_PATH,
+];
 
 const SOURCE: Rule = Rule {
     code: "L1121",
@@ -25,7 +30,7 @@ a Prometheus that only federates another one, because panels query the original 
     check: Check::Described(source),
 };
 
-const OWN: Rule = Rule {
+const CUSTOM_DASHBOARDS: Rule = Rule {
     code: "L1122",
     ensures: "Ensure your own dashboards have unique names, and every panel uses a datasource that exists.",
     explain: r#"A dashboard that was exported from another Grafana names the datasources of that Grafana: by a uid such as
@@ -37,7 +42,7 @@ The uid of the datasource is the name of the Prometheus. Put it in place of each
 `datasource`, written as `${its-name}`. An input such as `${DS_PROMETHEUS}` is filled in for you, if `__inputs` declares
 it as a Prometheus."#,
     source: "Grafana 10.2, dashboard JSON model: a panel's datasource is {type, uid}; null is the default one",
-    check: Check::Described(own),
+    check: Check::Described(check_custom_dashboards),
 };
 
 fn source(view: &View<'_>, report: &mut Report) {
@@ -64,7 +69,7 @@ fn source(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn own(view: &View<'_>, report: &mut Report) {
+fn check_custom_dashboards(view: &View<'_>, report: &mut Report) {
     for (grafana, _) in view.all::<Grafana>() {
         let sources = grafana.sources(view.cluster);
         let known = Vec::from_iter(sources.iter().map(|source| source.name().as_str()));
@@ -73,7 +78,8 @@ fn own(view: &View<'_>, report: &mut Report) {
             let name = &dashboard.value.name;
             if !names.insert(name) {
                 report.push(
-                    OWN.error(format!("two dashboards are named `{name}`"))
+                    CUSTOM_DASHBOARDS
+                        .error(format!("two dashboards are named `{name}`"))
                         .primary(dashboard.origin.clone(), "would replace the first one")
                         .help("give one of them another name"),
                 );
@@ -83,11 +89,12 @@ fn own(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn unknown(own: &Setting<OwnDashboard>, known: &[&str]) -> Option<Diagnostic> {
-    let OwnDashboard { name, text } = &own.value;
+fn unknown(dashboard: &Setting<CustomDashboard>, known: &[&str]) -> Option<Diagnostic> {
+    let CustomDashboard { name, text } = &dashboard.value;
     let is_not = |what: &str, why: &str| {
-        OWN.error(format!("dashboard `{name}` is not {what}"))
-            .primary(own.origin.clone(), why)
+        CUSTOM_DASHBOARDS
+            .error(format!("dashboard `{name}` is not {what}"))
+            .primary(dashboard.origin.clone(), why)
             .help("export it in Grafana with Share, Export, Save to file")
     };
     let json: Value = match serde_json::from_str(text) {
@@ -112,9 +119,9 @@ fn unknown(own: &Setting<OwnDashboard>, known: &[&str]) -> Option<Diagnostic> {
         return None;
     }
     let strange = listed(strange.iter().map(|asked| format!("`{asked}`")));
-    let finding = OWN
+    let finding = CUSTOM_DASHBOARDS
         .error(format!("dashboard `{name}` uses unknown datasources"))
-        .primary(own.origin.clone(), strange);
+        .primary(dashboard.origin.clone(), strange);
     Some(match known.first() {
         Some(known) => finding.help(format!("write `\"uid\": \"{known}\"` instead")),
         None => finding.help(

@@ -5,24 +5,24 @@
 
 use serde_json::Value;
 
-use crate::component::monitoring::DrawnQuery;
+use crate::component::monitoring::CustomQuery;
 use crate::model::Setting;
-use crate::product::grafana::OwnDashboard;
+use crate::product::grafana::CustomDashboard;
 
 /// The expressions of a dashboard. Empty if the text is not JSON, which a rule reports.
-pub(super) fn queries(own: &Setting<OwnDashboard>) -> Vec<DrawnQuery> {
-    let json: Value = serde_json::from_str(&own.value.text).unwrap_or_default();
-    let mut asked = Vec::new();
-    collect(&json, None, &mut asked);
-    let name = &own.value.name;
-    let known = asked.into_iter().filter_map(|(title, expression)| {
-        Some(DrawnQuery {
+pub(super) fn queries(dashboard: &Setting<CustomDashboard>) -> Vec<CustomQuery> {
+    let json: Value = serde_json::from_str(&dashboard.value.text).unwrap_or_default();
+    let mut queries = Vec::new();
+    collect(&json, None, &mut queries);
+    let name = &dashboard.value.name;
+    let known = queries.into_iter().filter_map(|(title, expression)| {
+        Some(CustomQuery {
             what: match title {
                 Some(title) => format!("panel {title:?} of `{name}`"),
                 None => format!("a panel of `{name}`"),
             },
             expression: known(expression)?,
-            origin: own.origin.clone(),
+            origin: dashboard.origin.clone(),
         })
     });
     known.collect()
@@ -36,8 +36,8 @@ fn collect<'j>(
 ) {
     match json {
         Value::Object(fields) => {
-            let own = fields.get("title").and_then(Value::as_str);
-            let title = own.or(title);
+            let custom_title = fields.get("title").and_then(Value::as_str);
+            let title = custom_title.or(title);
             for (key, value) in fields {
                 match value.as_array().filter(|_| key == "targets") {
                     Some(targets) => {

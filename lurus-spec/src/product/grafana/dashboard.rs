@@ -13,7 +13,7 @@ const SCHEMA: i64 = 38;
 const COLUMNS: i64 = 24;
 
 /// The longest uid that Grafana takes.
-const LONGEST_UID: usize = 40;
+const MAX_UID_LENGTH: usize = 40;
 
 /// A dashboard called `name`. Its panels query the datasource `source` until a user selects another one.
 pub(super) fn model(name: &str, tag: &str, dashboard: &Dashboard, source: &str) -> Node {
@@ -28,12 +28,15 @@ pub(super) fn model(name: &str, tag: &str, dashboard: &Dashboard, source: &str) 
         let position = map([("h", height), ("w", width), ("x", at.0), ("y", at.1)]
             .map(|(key, value)| (key, Node::Int(value))));
         at.0 += width;
-        drawn(id, panel, position)
+        panel_json(id, panel, position)
     });
     let panels: Vec<Node> = panels.collect();
-    let uid = match name.len() <= LONGEST_UID {
+    let uid = match name.len() <= MAX_UID_LENGTH {
         true => name.to_owned(),
-        false => digest(name.as_bytes()).chars().take(LONGEST_UID).collect(),
+        false => digest(name.as_bytes())
+            .chars()
+            .take(MAX_UID_LENGTH)
+            .collect(),
     };
     let current = map([("text", source), ("value", source)]).with("selected", false);
     let choice = map([("name", "datasource"), ("label", "Prometheus")])
@@ -74,7 +77,7 @@ fn source() -> Node {
     map([("type", "prometheus"), ("uid", "${datasource}")])
 }
 
-fn drawn(id: i64, panel: &Panel, position: Node) -> Node {
+fn panel_json(id: i64, panel: &Panel, position: Node) -> Node {
     let targets = ('A'..='Z')
         .zip(&panel.queries)
         .map(|(letter, (expression, legend))| {

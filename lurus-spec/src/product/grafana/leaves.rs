@@ -2,13 +2,13 @@
 
 use serde_json::Value;
 
-use super::OwnDashboard;
+use super::CustomDashboard;
 use crate::model::leaves::{Leaves, Nested};
 
 /// The fields that identify a panel, a query, a variable and an override.
 const KEYS: [&str; 4] = ["title", "refId", "name", "id"];
 
-impl Nested for OwnDashboard {
+impl Nested for CustomDashboard {
     fn file_bytes(&self) -> Option<usize> {
         Some(self.text.len())
     }

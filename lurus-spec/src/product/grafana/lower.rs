@@ -177,9 +177,9 @@ fn dashboards(grafana: &Grafana, lowering: &Lowering<'_>) -> BTreeMap<String, Bo
             files.insert(format!("{name}.json"), body);
         }
     }
-    files.extend(grafana.dashboards.iter().map(|own| {
-        let body = Body::Verbatim(import::with_datasource(&own.value.text, &source));
-        (format!("own.{}.json", own.value.name), body)
+    files.extend(grafana.dashboards.iter().map(|dashboard| {
+        let body = Body::Verbatim(import::with_datasource(&dashboard.value.text, &source));
+        (format!("own.{}.json", dashboard.value.name), body)
     }));
     files
 }

@@ -23,16 +23,16 @@ mod tests;
 use std::collections::BTreeSet;
 use std::fmt;
 
-use crate::component::monitoring::{Observed, Observer};
+use crate::component::monitoring::{Observer, ObserverTarget};
 use crate::component::{
     Cluster, Component, Data, Declaration, Endpoint, EndpointRef, FreeText, Group, Lowering, Need,
-    Reach, SecretDeclaration, Site, Survival, TextPlace, place,
+    Reach, SecretDeclaration, Site, Survival, TextLocation, place,
 };
 use crate::literal::{Input, Name, Port, Size};
 use crate::localization::Words;
 use crate::model::{Meta, Setting, Upgrade};
 use crate::plan::{Procedure, Rotation, Workload};
-use crate::product::common::{never_back, probe};
+use crate::product::common::{no_downgrade, probe};
 use crate::product::prometheus::{PrometheusRef, federations_of};
 use crate::report::Origin;
 
@@ -59,7 +59,7 @@ pub struct Grafana {
         manual,
         call = r#".dashboard("shop", include_str!("shop.json"))"#
     )]
-    dashboards: Vec<Setting<OwnDashboard>>,
+    dashboards: Vec<Setting<CustomDashboard>>,
     /// Port for the web interface.
     #[option(default_value = "3000", cost = "recreate")]
     port: Option<Setting<Port>>,
@@ -67,13 +67,13 @@ pub struct Grafana {
 
 /// A dashboard that the author of the description added.
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct OwnDashboard {
+struct CustomDashboard {
     name: Name,
     /// The JSON, as it was written.
     text: String,
 }
 
-impl fmt::Display for OwnDashboard {
+impl fmt::Display for CustomDashboard {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.name.fmt(f)
     }
@@ -83,7 +83,7 @@ const WEB: &str = "web";
 
 /// What has to survive a loss, and how to achieve that.
 const ANY_INSTANCE: &str = "one Grafana";
-const REMEDY: &str =
+const ADVICE: &str =
     "add an instance elsewhere, which has its own users and needs `.sticky()` routes";
 
 /// The memory limit of an instance, unless the description sets one.
@@ -118,7 +118,7 @@ impl Grafana {
         if let Some(name) = self.meta.take("dashboard", name.into(), &origin) {
             let text = json.to_owned();
             self.dashboards
-                .push(Setting::new(OwnDashboard { name, text }, origin));
+                .push(Setting::new(CustomDashboard { name, text }, origin));
         }
         self
     }
@@ -134,8 +134,13 @@ impl Grafana {
     /// The JSON of the author's dashboards.
     pub(in crate::product) fn texts(&self) -> impl Iterator<Item = FreeText> {
         let dashboards = self.dashboards.iter();
-        dashboards
-            .map(|set| FreeText::new(TextPlace::Option("dashboard"), &set.value.text, &set.origin))
+        dashboards.map(|set| {
+            FreeText::new(
+                TextLocation::Option("dashboard"),
+                &set.value.text,
+                &set.origin,
+            )
+        })
     }
 }
 
@@ -161,7 +166,7 @@ impl Component for Grafana {
         // Not a need, because Grafana serves without it.
         let observer = |federation: &PrometheusRef| Observer {
             group: name.clone(),
-            sees: Observed::Endpoint(federation.queries()),
+            scope: ObserverTarget::Endpoint(federation.queries()),
         };
         Declaration {
             image: Some("grafana"),
@@ -174,12 +179,12 @@ impl Component for Grafana {
                 .map(observer)
                 .collect(),
             survival: vec![Survival::any(what, instances.member_names())],
-            remedies: [(ANY_INSTANCE.to_owned(), REMEDY.to_owned())].into(),
+            remedies: [(ANY_INSTANCE.to_owned(), ADVICE.to_owned())].into(),
             groups: vec![instances],
             metrics: vec![monitoring::metrics(name)],
             rule_groups: vec![monitoring::rules(name)],
             dashboards: vec![monitoring::dashboard(name)],
-            drawn: self
+            custom_queries: self
                 .dashboards
                 .iter()
                 .flat_map(custom_queries::queries)
@@ -202,7 +207,7 @@ impl Component for Grafana {
     }
 
     fn upgrades(&self) -> &'static [Upgrade] {
-        const { &[never_back("grafana")] }
+        const { &[no_downgrade("grafana")] }
     }
 
     fn data(&self, _site: &Site<'_>) -> Option<Data> {

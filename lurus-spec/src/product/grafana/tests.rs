@@ -216,9 +216,9 @@ fn there_is_no_default_password() {
 #[test]
 fn a_new_password_is_written_into_the_data() {
     let plan = plan(&watched(|grafana| grafana), "local");
-    let turns = |secret| &plan.rotations[&checked::<SecretName>(secret)].turns;
-    assert_eq!(turns("grafana-admin-password").len(), 2);
-    assert!(turns("grafana-secret-key").is_empty());
+    let rotation_steps = |secret| &plan.rotations[&checked::<SecretName>(secret)].steps;
+    assert_eq!(rotation_steps("grafana-admin-password").len(), 2);
+    assert!(rotation_steps("grafana-secret-key").is_empty());
 }
 
 #[test]

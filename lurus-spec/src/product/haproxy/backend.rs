@@ -16,7 +16,7 @@ pub(super) struct Server {
 
 /// The ports of the servers for the kind of clients that the check is not.
 #[derive(Debug, Serialize)]
-pub(super) struct Twin {
+pub(super) struct AlternatePorts {
     pub(super) is_tls: bool,
     pub(super) servers: Vec<Server>,
 }
@@ -41,5 +41,5 @@ pub(super) struct Backend {
     pub(super) is_service: bool,
     pub(super) servers: Vec<Server>,
     /// The other ports of Redis servers that serve both plaintext and TLS.
-    pub(super) twin: Option<Twin>,
+    pub(super) twin: Option<AlternatePorts>,
 }

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use crate::component::{EndpointRef, Lowering, Pause, Site, name_of};
+use crate::component::{EndpointRef, FailoverTime, Lowering, Site, name_of};
 use crate::literal::{Duration, Port};
 use crate::plan::Symbol;
 use crate::product::haproxy::HaProxy;
@@ -14,7 +14,7 @@ use crate::product::haproxy::backend::{Backend, Server};
 
 /// An endpoint behind HAProxy.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Balanced {
+pub struct BalancedEndpoint {
     /// The endpoint of the other component.
     pub endpoint: EndpointRef,
     /// The name of the endpoint, which is also the name of the port of HAProxy.
@@ -24,13 +24,13 @@ pub struct Balanced {
 }
 
 /// `rabbit amqp at 5672`
-impl fmt::Display for Balanced {
+impl fmt::Display for BalancedEndpoint {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} at {}", self.endpoint, self.port)
     }
 }
 
-impl Balanced {
+impl BalancedEndpoint {
     /// Its name in the configuration file. It is unique, because neither part can contain a dot.
     pub(super) fn proxy(&self) -> String {
         format!("{}.{}", self.endpoint.component, self.name)
@@ -40,7 +40,7 @@ impl Balanced {
 impl HaProxy {
     /// How long clients of a balanced endpoint wait at a silent member; `None` if there is no other member to go to. The sums of
     /// stores count HAProxy's checks themselves.
-    pub(in crate::product) fn pause(&self, site: &Site<'_>) -> Option<Pause> {
+    pub(in crate::product) fn pause(&self, site: &Site<'_>) -> Option<FailoverTime> {
         let components = site.described.components.iter();
         let balanced = components.filter(|component| {
             let (name, mut all) = (name_of(component.as_ref()), self.balanced.iter());
@@ -49,7 +49,7 @@ impl HaProxy {
         });
         let hosts = balanced.flat_map(|component| component.meta().hosts());
         let hosts: BTreeSet<_> = hosts.copied().collect();
-        (!hosts.is_empty()).then(|| Pause {
+        (!hosts.is_empty()).then(|| FailoverTime {
             // As in `default-server` of `haproxy.cfg.hbs`.
             steps: vec![
                 (
@@ -62,7 +62,7 @@ impl HaProxy {
                 ),
             ],
             after_losing: Some(hosts),
-            ..Pause::default()
+            ..FailoverTime::default()
         })
     }
 }

@@ -5,13 +5,13 @@ use std::collections::BTreeSet;
 use crate::component::{Check, Reach, Rule, View};
 use crate::model::ComponentRef as _;
 use crate::product::haproxy::{HaProxy, READ, STATS, WRITE};
-use crate::product::postgres::{Limits, PRIMARY, Scheme, more_connections, servers};
+use crate::product::postgres::{HaMode, Limits, PRIMARY, more_connections, servers};
 use crate::report::Report;
 
 /// The rules of this product, by code.
-pub(crate) const RULES: &[Rule] = &[NOTHING_BEHIND, MANAGED, BALANCED, BUDGET];
+pub(crate) const RULES: &[Rule] = &[NO_BACKENDS, MANAGED, BALANCED, BUDGET];
 
-const NOTHING_BEHIND: Rule = Rule {
+const NO_BACKENDS: Rule = Rule {
     code: "L0409",
     ensures: "Ensure HAProxy has a backend.",
     explain: r#"HAProxy without a backend has nowhere to route connections. Give it the reference that `add` returned:
@@ -23,7 +23,7 @@ For any other component, name one of its endpoints and a port for it:
 
     cluster.add(HaProxy::new(…).balances(&broker, "amqp", port!(5672)));"#,
     source: "the meaning of a load balancer",
-    check: Check::Described(nothing_behind),
+    check: Check::Described(check_has_backends),
 };
 
 const MANAGED: Rule = Rule {
@@ -70,7 +70,7 @@ a warning if an application connects without PgBouncer: its further connections 
     check: Check::Described(budget),
 };
 
-fn nothing_behind(view: &View<'_>, report: &mut Report) {
+fn check_has_backends(view: &View<'_>, report: &mut Report) {
     for (haproxy, _) in view.all::<HaProxy>() {
         if haproxy.postgres.is_none()
             && haproxy.balanced.is_empty()
@@ -79,7 +79,7 @@ fn nothing_behind(view: &View<'_>, report: &mut Report) {
         {
             let name = &haproxy.meta.name;
             report.push(
-                NOTHING_BEHIND.error(format!("`{}` has no backend to send connections to", name.value),
+                NO_BACKENDS.error(format!("`{}` has no backend to send connections to", name.value),
                 )
                 .primary(name.origin.clone(), "none of `.postgres(…)`, `.redis(…)`, `.nats(…)` and `.balances(…)` is set")
                 .help("add `.postgres(&pg)`, where `cluster.add(Patroni::new(…))` returned `pg`, or add `.balances(…)`"),
@@ -94,8 +94,8 @@ fn managed(view: &View<'_>, report: &mut Report) {
             continue;
         };
         match set.value.scheme() {
-            Scheme::Elected | Scheme::Declared => continue,
-            Scheme::Managed => {}
+            HaMode::Elected | HaMode::Declared => continue,
+            HaMode::Managed => {}
         }
         report.push(
             MANAGED

@@ -8,15 +8,15 @@ use crate::component::{Endpoint, Lowering};
 use crate::literal::{Duration, Name};
 use crate::localization::Words;
 use crate::model::{ComponentRef as _, Encryption};
-use crate::plan::client_access::WayIn;
+use crate::plan::client_access::ClientRoute;
 use crate::plan::{
-    Body, ConfigDir, ConfigFile, Cost, Derived, Health, Internal, PortName, Resources, Stop,
+    Body, ConfigDir, ConfigFile, Cost, DerivedValue, Health, Internal, PortName, Resources, Stop,
     Symbol, Text, Tls, Workload, checked,
 };
 use crate::product::haproxy::backend::{Backend, Server};
 use crate::product::haproxy::balanced::backends;
-use crate::product::haproxy::{HaProxy, MEMORY, READ, STATS, Shares, WRITE, nats, redis};
-use crate::product::postgres::{Entrance, PostgresRef, proxies, way_in};
+use crate::product::haproxy::{ConnectionShares, HaProxy, MEMORY, READ, STATS, WRITE, nats, redis};
+use crate::product::postgres::{PostgresRef, PrimaryProxy, client_route, proxies};
 use crate::template;
 
 /// The data for `haproxy.cfg.hbs`.
@@ -254,7 +254,7 @@ fn serving(haproxy: &HaProxy, lowering: &Lowering<'_>) -> BTreeMap<Name, Vec<Tex
     checks.collect()
 }
 
-fn derived(haproxy: &HaProxy, lowering: &Lowering<'_>) -> Vec<Derived> {
+fn derived(haproxy: &HaProxy, lowering: &Lowering<'_>) -> Vec<DerivedValue> {
     let is_written = haproxy.write_connections.is_some() || haproxy.read_connections.is_some();
     let postgres = haproxy.postgres.as_ref().filter(|_| !is_written);
     let derived = postgres.and_then(|set| {
@@ -262,14 +262,14 @@ fn derived(haproxy: &HaProxy, lowering: &Lowering<'_>) -> Vec<Derived> {
         let (shares, instances) = (haproxy.shares(free), haproxy.meta.hosts().len());
         let value = format!("{} for writes and {} for reads", shares.write, shares.read);
         let why = format!("two thirds and one third of the {free} connections that `{}` has for clients, divided among {instances} instances", set.value);
-        Some(Derived::new("default-server maxconn", value, why, &[]))
+        Some(DerivedValue::new("default-server maxconn", value, why, &[]))
     });
     Vec::from_iter(derived)
 }
 
-pub(super) fn connect(haproxy: &HaProxy, lowering: &Lowering<'_>) -> Option<WayIn> {
+pub(super) fn connect(haproxy: &HaProxy, lowering: &Lowering<'_>) -> Option<ClientRoute> {
     let postgres = &haproxy.postgres.as_ref()?.value;
-    let Shares { write, read } =
+    let ConnectionShares { write, read } =
         haproxy.shares(lowering.endpoint(&postgres.members())?.connections?);
     let group = &haproxy.meta.name.value;
     let (port, idle) = (
@@ -284,11 +284,11 @@ pub(super) fn connect(haproxy: &HaProxy, lowering: &Lowering<'_>) -> Option<WayI
             "**每个地址最多允许 {write} 个**通往主库的连接，其中包括集群自身服务的连接。超出的客户端等待 10 秒后被断开。端口 {port} 通往从库，每个从库最多 {read} 个连接。两个上限都随 `{postgres}` 的 `.max_connections(…)` 变化。静默 {idle} 的会话会被关闭。"
         ),
     );
-    let entrance = Entrance {
+    let entrance = PrimaryProxy {
         group,
         port: WRITE,
         server: postgres.name(),
         limits,
     };
-    way_in(postgres, entrance, lowering)
+    client_route(postgres, entrance, lowering)
 }

@@ -44,14 +44,14 @@ use crate::plan::{Details, PlatformService, Procedure, Workload};
 use crate::product::common::probe;
 use crate::product::haproxy::nats::ProxiedNats;
 use crate::product::nats::NatsRef;
-use crate::product::postgres::{Postgres, PostgresRef, Scheme, proxies};
+use crate::product::postgres::{HaMode, Postgres, PostgresRef, proxies};
 use crate::product::redis::RedisRef;
 use crate::report::Origin;
 
-pub use balanced::Balanced;
+pub use balanced::BalancedEndpoint;
 pub(crate) use check::RULES;
 pub(super) use limits::limits;
-pub use redis::Led;
+pub use redis::ProxiedRedis;
 
 /// HAProxy in front of PostgreSQL, with one port for the primary and one for the replicas, or in front of any endpoint whose
 /// members are interchangeable.
@@ -77,7 +77,7 @@ pub struct HaProxy {
         manual,
         call = r#".balances(&web, "http", 8001)"#
     )]
-    balanced: Vec<Setting<Balanced>>,
+    balanced: Vec<Setting<BalancedEndpoint>>,
     /// A Redis with replicas, and the HAProxy port that routes to its master. Clients use `url()` of the Redis, as they would
     /// without HAProxy.
     #[option(
@@ -87,7 +87,7 @@ pub struct HaProxy {
         manual,
         call = ".redis(&cache, 6380)"
     )]
-    redis: Vec<Setting<Led>>,
+    redis: Vec<Setting<ProxiedRedis>>,
     /// A NATS, and the HAProxy port that routes to its servers. `url()` of the NATS then leads through the HAProxy on the client's
     /// host, so that clients with default settings leave a lost server in seconds instead of minutes. Adding it restarts the servers.
     #[option(
@@ -139,7 +139,7 @@ const STATS: &str = "stats";
 
 /// Connections of one instance to one database member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Shares {
+pub(super) struct ConnectionShares {
     pub(super) write: u32,
     pub(super) read: u32,
 }
@@ -175,7 +175,7 @@ impl HaProxy {
     ) -> Self {
         let origin = Origin::caller();
         if let Some(port) = self.meta.take("balances", port.into(), &origin) {
-            let balanced = Balanced {
+            let balanced = BalancedEndpoint {
                 endpoint: EndpointRef::new(component, endpoint),
                 name: endpoint,
                 port,
@@ -194,7 +194,8 @@ impl HaProxy {
         let origin = Origin::caller();
         if let Some(port) = self.meta.take("redis", port.into(), &origin) {
             let redis = redis.clone();
-            self.redis.push(Setting::new(Led { redis, port }, origin));
+            self.redis
+                .push(Setting::new(ProxiedRedis { redis, port }, origin));
         }
         self
     }
@@ -229,17 +230,17 @@ impl HaProxy {
     /// shares, with two thirds of each share for writes. If the author set one of the two numbers, the other is the rest of
     /// the share. Both are at least 1, because HAProxy needs a connection to use a server; a rule reports a budget that is
     /// too small.
-    pub(super) fn shares(&self, connections: u32) -> Shares {
+    pub(super) fn shares(&self, connections: u32) -> ConnectionShares {
         let instances = u32::try_from(self.meta.hosts().len())
             .unwrap_or(u32::MAX)
             .max(1);
         let share = connections / instances;
-        let said = |set: &Option<Setting<u32>>| set.as_ref().map(|set| set.value);
-        let read = said(&self.read_connections);
-        let write = said(&self.write_connections)
+        let declared = |set: &Option<Setting<u32>>| set.as_ref().map(|set| set.value);
+        let read = declared(&self.read_connections);
+        let write = declared(&self.write_connections)
             .or(read.map(|read| share.saturating_sub(read)))
             .unwrap_or(share * 2 / 3);
-        Shares {
+        ConnectionShares {
             write: write.max(1),
             read: read.unwrap_or(share.saturating_sub(write)).max(1),
         }
@@ -247,8 +248,8 @@ impl HaProxy {
 
     /// The place to blame for [`HaProxy::shares`].
     pub(super) fn shares_origin(&self) -> Origin {
-        let said = self.write_connections.as_ref();
-        self.meta.blame(said.or(self.read_connections.as_ref()))
+        let declared = self.write_connections.as_ref();
+        self.meta.blame(declared.or(self.read_connections.as_ref()))
     }
 
     /// How long a session may be silent, and the place to blame for it.
@@ -298,8 +299,8 @@ impl Component for HaProxy {
         );
         // A managed service has no members. A rule reports HAProxy in front of one.
         let behind = self.postgres.iter().filter(|set| match set.value.scheme() {
-            Scheme::Elected | Scheme::Declared => true,
-            Scheme::Managed => false,
+            HaMode::Elected | HaMode::Declared => true,
+            HaMode::Managed => false,
         });
         let needs = behind.flat_map(|postgres| {
             let roles = postgres.value.roles();
@@ -390,7 +391,7 @@ impl Component for HaProxy {
     }
 
     fn lower_details(&self, lowering: &Lowering<'_>, details: &mut Details) {
-        details.ways_in.extend(lower::connect(self, lowering));
+        details.client_routes.extend(lower::connect(self, lowering));
         let servers = self
             .postgres
             .as_ref()

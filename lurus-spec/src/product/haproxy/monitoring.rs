@@ -106,15 +106,15 @@ fn saturated() -> Alert {
             "haproxy_server_{metric}_sessions{{$job,instance=\"a\",proxy=\"postgres_rw\",server=\"x\"}}"
         )
     };
-    let (open, most) = (series("current"), series("limit"));
+    let (open, max) = (series("current"), series("limit"));
     let expression = "max by (job, instance, proxy) (haproxy_server_current_sessions{$job} / (haproxy_server_limit_sessions{$job} > 0)) >= 1";
     Alert::new("HAProxyBackendSaturated", Severity::Warning, Duration::minutes(1), expression)
         .says(
             "HAProxy {{ $labels.instance }} is at its connection limit for {{ $labels.proxy }}",
             "New connections through it wait 10 s, and then fail. Look for lock waits, and for an application that leaks connections.",
         )
-        .fires(&[(&open, "40x60"), (&most, "40x60")], WRITES)
-        .silent(&[(&open, "39x60"), (&most, "40x60")])
+        .fires(&[(&open, "40x60"), (&max, "40x60")], WRITES)
+        .silent(&[(&open, "39x60"), (&max, "40x60")])
 }
 
 fn of_databases(group: RuleGroup, has_replicas: bool) -> RuleGroup {
@@ -184,7 +184,7 @@ fn of_connections(group: RuleGroup) -> RuleGroup {
     let queue = "haproxy_backend_current_queue{$job,instance=\"a\",proxy=\"postgres_rw\"}";
     let instance = [("job", "$name"), ("instance", "a")];
     let open = "haproxy_process_current_connections{$job,instance=\"a\"}";
-    let most = "haproxy_process_max_connections{$job,instance=\"a\"}";
+    let max = "haproxy_process_max_connections{$job,instance=\"a\"}";
     let errors =
         "haproxy_backend_connection_errors_total{$job,instance=\"a\",proxy=\"postgres_rw\"}";
     group
@@ -213,8 +213,8 @@ fn of_connections(group: RuleGroup) -> RuleGroup {
                 "HAProxy {{ $labels.instance }} is near its connection limit",
                 "Beyond `.max_connections(…)` clients wait. Look for applications that leak connections.",
             )
-            .fires(&[(open, "90x60"), (most, "100x60")], &instance)
-            .silent(&[(open, "10x60"), (most, "100x60")]),
+            .fires(&[(open, "90x60"), (max, "100x60")], &instance)
+            .silent(&[(open, "10x60"), (max, "100x60")]),
         )
         .alert(
             Alert::new(

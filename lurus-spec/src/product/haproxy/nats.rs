@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::component::monitoring::{Observed, Observer};
+use crate::component::monitoring::{Observer, ObserverTarget};
 use crate::component::{Declaration, Front, Lowering, Need};
 use crate::literal::{Duration, Name, Port};
 use crate::plan::Symbol;
@@ -53,7 +53,7 @@ pub(super) fn declare(haproxy: &HaProxy, declaration: &mut Declaration) {
         });
         declaration.observers.push(Observer {
             group: group.clone(),
-            sees: Observed::Endpoint(monitors),
+            scope: ObserverTarget::Endpoint(monitors),
         });
         declaration.fronts.push(Front {
             endpoint: set.value.nats.servers(),

@@ -6,25 +6,25 @@ use crate::component::{EndpointRef, Lowering, Reach};
 use crate::literal::Port;
 use crate::plan::{PortName, Symbol};
 use crate::product::haproxy::HaProxy;
-use crate::product::haproxy::backend::{Backend, Server, Twin};
+use crate::product::haproxy::backend::{AlternatePorts, Backend, Server};
 use crate::product::redis::RedisRef;
 
 /// A Redis behind HAProxy.
 #[derive(Clone, Debug)]
-pub struct Led {
+pub struct ProxiedRedis {
     pub(super) redis: RedisRef,
     /// The port of HAProxy that routes to the master.
     pub(super) port: Port,
 }
 
 /// `cache at 6380`
-impl fmt::Display for Led {
+impl fmt::Display for ProxiedRedis {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} at {}", self.redis.name(), self.port)
     }
 }
 
-impl Led {
+impl ProxiedRedis {
     /// The name of the port, and of the proxy in the configuration file.
     pub(super) fn proxy(&self) -> String {
         format!("redis-{}", self.redis.name())
@@ -71,7 +71,7 @@ pub(super) fn backends(haproxy: &HaProxy, lowering: &Lowering<'_>) -> Vec<Backen
             has_subscribers: true,
             is_service: false,
             servers: servers(port),
-            twin: twin.map(|port| Twin {
+            twin: twin.map(|port| AlternatePorts {
                 is_tls: lowering.is_tls(group, port),
                 servers: servers(port),
             }),

@@ -7,7 +7,7 @@ use crate::model::{Described as _, ImageRef};
 use crate::plan::{Symbol, checked};
 use crate::product::etcd::Etcd;
 use crate::product::haproxy::HaProxy;
-use crate::product::haproxy::backend::{Backend, Server, Twin};
+use crate::product::haproxy::backend::{AlternatePorts, Backend, Server};
 use crate::product::haproxy::lower::{Configuration, Databases};
 use crate::product::postgres::{Patroni, Postgres as _};
 use crate::product::service::Service;
@@ -23,7 +23,7 @@ fn the_template_reads_what_it_is_given() {
         }),
         balanced: vec![Backend {
             servers: vec![Server::default()],
-            twin: Some(Twin {
+            twin: Some(AlternatePorts {
                 is_tls: true,
                 servers: vec![Server::default()],
             }),
@@ -31,12 +31,12 @@ fn the_template_reads_what_it_is_given() {
         }],
         ..Configuration::default()
     };
-    let mistakes = check_against(include_str!("haproxy.cfg.hbs"), &example);
-    assert!(mistakes.is_empty(), "{mistakes:?}");
+    let errors = check_against(include_str!("haproxy.cfg.hbs"), &example);
+    assert!(errors.is_empty(), "{errors:?}");
 }
 
 /// PostgreSQL on three hosts, and what a test puts in front of it.
-fn in_front(postgres: impl FnOnce(Patroni) -> Patroni, balancer: HaProxy) -> Cluster {
+fn with_proxies(postgres: impl FnOnce(Patroni) -> Patroni, balancer: HaProxy) -> Cluster {
     let mut cluster = cluster();
     let etcd = cluster.add(Etcd::new("etcd").on(NODES));
     let pg = cluster.add(postgres(
@@ -53,7 +53,7 @@ fn haproxy() -> HaProxy {
 #[test]
 fn instances_open_no_more_than_the_database_has() {
     let at = |connections: u32, write: u32| {
-        codes(&in_front(
+        codes(&with_proxies(
             |pg| pg.max_connections(connections),
             haproxy().write_connections(write).read_connections(20),
         ))
@@ -62,14 +62,14 @@ fn instances_open_no_more_than_the_database_has() {
     assert!(at(198, 40).is_empty());
     assert_eq!(at(197, 40), ["error L0503"]);
     assert_eq!(at(198, 41), ["error L0503"]);
-    let none = in_front(|pg| pg.max_connections(18), haproxy());
+    let none = with_proxies(|pg| pg.max_connections(18), haproxy());
     assert_eq!(codes(&none), ["error L0503"]);
 }
 
 #[test]
 fn what_a_finding_says_to_type_mends_it() {
     let with = |connections: u32| {
-        in_front(
+        with_proxies(
             |pg| pg.max_connections(connections),
             haproxy().write_connections(40),
         )
@@ -84,7 +84,7 @@ fn what_a_finding_says_to_type_mends_it() {
 #[test]
 fn a_share_below_the_pool_of_an_application_is_reported() {
     let with = |connections: u32| {
-        let mut cluster = in_front(|pg| pg.max_connections(connections), haproxy());
+        let mut cluster = with_proxies(|pg| pg.max_connections(connections), haproxy());
         let url = Patroni::new("pg").reference().primary().dsn("lurus");
         let web = Service::new("web", ImageRef::new("app")).on(NODES);
         cluster.add(web.user(1000).env("DATABASE_URL", url));
@@ -100,7 +100,7 @@ fn a_share_below_the_pool_of_an_application_is_reported() {
 
 #[test]
 fn every_balancer_counts() {
-    let mut cluster = in_front(|pg| pg, haproxy());
+    let mut cluster = with_proxies(|pg| pg, haproxy());
     let pg = Patroni::new("pg").reference();
     cluster.add(
         HaProxy::new("second")
@@ -148,11 +148,15 @@ fn a_client_gets_one_address_of_several_members() {
     ] {
         assert!(config.contains(line), "{line} is not in {config}");
     }
-    let beside = Symbol::Beside(checked("brokers"), "http".into());
+    let colocated_address = Symbol::Beside(checked("brokers"), "http".into());
     for (target, plan) in compile(&cluster).unwrap().plans {
         let app = plan.workload(&checked("app")).unwrap();
         let url = &app.env[&checked("BROKER_URL")];
-        assert_eq!(url.tokens(), format!("http://{beside}"), "{target}");
+        assert_eq!(
+            url.tokens(),
+            format!("http://{colocated_address}"),
+            "{target}"
+        );
     }
 }
 
@@ -171,13 +175,13 @@ fn a_database_is_unreachable_until_it_has_a_client_or_is_opened() {
     let unreachable = |cluster: &Cluster| {
         let compiled = crate::compile_plans(cluster).unwrap();
         let all = compiled.plans["hosts"].unreachable_stores.iter();
-        Vec::from_iter(all.map(|own| format!("{} at {}", own.store, own.entrance)))
+        Vec::from_iter(all.map(|item| format!("{} at {}", item.store, item.entry_point)))
     };
-    let mut closed = in_front(|pg| pg, haproxy());
+    let mut closed = with_proxies(|pg| pg, haproxy());
     assert_eq!(unreachable(&closed), ["pg at haproxy"]);
     assert!(file(&closed, "README.md").contains("No network outside the cluster is admitted"));
 
-    let open = in_front(|pg| pg, haproxy().open_to("10.9.0.0/24"));
+    let open = with_proxies(|pg| pg, haproxy().open_to("10.9.0.0/24"));
     assert!(unreachable(&open).is_empty());
     let readme = file(&open, "README.md");
     for text in [

@@ -19,7 +19,7 @@ pub(super) fn data(nats: &Nats, site: &Site<'_>) -> Data {
         described.push(format!("{}:{}", asset.stream, keys.join(",")));
     }
     let servers = EndpointRef::new(&nats.reference(), nats.direct(site));
-    let authority = state
+    let ca = state
         .is_used()
         .then(|| (checked("NATS_AUTHORITY"), servers.clone().ca_file()));
     let mut copier = Copier {
@@ -39,7 +39,7 @@ pub(super) fn data(nats: &Nats, site: &Site<'_>) -> Data {
             (checked("NATS_DESCRIBED"), described.join(" ").into()),
         ],
     };
-    copier.env.extend(authority);
+    copier.env.extend(ca);
     Data::Copied(Copied {
         size,
         means: Means::Program(copier),

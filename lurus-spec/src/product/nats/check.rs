@@ -12,14 +12,14 @@ use crate::report::{Diagnostic, Report};
 
 /// The rules of this product, by code.
 pub(crate) const RULES: &[Rule] = &[
-    STREAMS_ARE_APART,
+    UNIQUE_STREAMS,
     MEMORY_IS_ENOUGH,
     STREAMS_FIT,
     LAME_DUCK_IS_LONG_ENOUGH,
     TIMES_AGREE,
 ];
 
-const STREAMS_ARE_APART: Rule = Rule {
+const UNIQUE_STREAMS: Rule = Rule {
     code: "L0110",
     ensures: "Ensure no two streams of one NATS cluster have the same name or store the same messages.",
     explain: "\
@@ -35,7 +35,7 @@ one stream may not overlap either (error 10052). `*` and `>` are wildcards only 
 Clients keep the key-value bucket `NAME` in the stream `KV_NAME`, and an object store in `OBJ_NAME`. An ordinary stream of \
 such a name is in their way.",
     source: "nats-server v2.10, server/stream.go, checkStreamCfg and SubjectsCollide",
-    check: Check::Described(streams_are_apart),
+    check: Check::Described(check_unique_streams),
 };
 
 const MEMORY_IS_ENOUGH: Rule = Rule {
@@ -100,16 +100,16 @@ more than a day, a busy stream can exhaust it.",
 const SERVER_MEMORY: Size = Size::mib(256);
 
 /// The most copies of a stream (`StreamMaxReplicas`).
-pub(super) const MOST_COPIES: u32 = 5;
+pub(super) const MAX_REPLICAS: u32 = 5;
 
 /// The most values of a key that clients support.
-const LONGEST_HISTORY: u32 = 64;
+const MAX_HISTORY: u32 = 64;
 
 /// The range of `max_payload`. With less, the server's own API messages do not fit; above it, the server warns of poor performance.
 const PAYLOADS: [Size; 2] = [Size::of_bytes(64 * 1024), Size::mib(8)];
 
 /// The longest time whose message ids fit into the memory of a busy server.
-const LONGEST_WINDOW: Duration = Duration::secs(24 * 60 * 60);
+const MAX_DUPLICATE_WINDOW: Duration = Duration::secs(24 * 60 * 60);
 
 /// The shortest lame duck time that a server accepts.
 const SHORTEST_LAME_DUCK: Duration = Duration::secs(30);
@@ -117,7 +117,7 @@ const SHORTEST_LAME_DUCK: Duration = Duration::secs(30);
 /// The shortest time that a stream may keep messages or remember their ids.
 const SHORTEST_MEMORY: Duration = Duration::millis(100);
 
-fn streams_are_apart(view: &View<'_>, report: &mut Report) {
+fn check_unique_streams(view: &View<'_>, report: &mut Report) {
     for (nats, _) in view.all::<Nats>() {
         let assets = nats.assets();
         let (mut names, mut subjects) = (BTreeMap::new(), SubjectTree::new());
@@ -154,7 +154,7 @@ fn check_own_subjects(Setting { value, origin }: &Setting<Asset>, report: &mut R
                 "write one subject that covers both".to_owned()
             };
             report.push(
-                STREAMS_ARE_APART
+                UNIQUE_STREAMS
                     .error(format!("{value} has overlapping subjects"))
                     .primary(
                         origin.clone(),
@@ -165,7 +165,7 @@ fn check_own_subjects(Setting { value, origin }: &Setting<Asset>, report: &mut R
         }
         if second.has_false_wildcard() {
             report.push(
-                STREAMS_ARE_APART
+                UNIQUE_STREAMS
                     .warning(format!(
                         "a subject of {value} has `*` or `>` inside a token"
                     ))
@@ -192,7 +192,7 @@ fn reserved_name(Setting { value, origin }: &Setting<Stream>) -> Option<Diagnost
         ),
         _ => return None,
     };
-    let finding = STREAMS_ARE_APART
+    let finding = UNIQUE_STREAMS
         .warning(format!("stream `{name}` has the name of {what}"))
         .primary(origin.clone(), "clients can neither open nor create that");
     Some(finding.help(help))
@@ -202,7 +202,7 @@ fn meeting(first: &Setting<Asset>, second: &Setting<Asset>) -> Option<Diagnostic
     let (one, other) = (&first.value, &second.value);
     if one.stream == other.stream && other.kind == "bucket" {
         return Some(
-            STREAMS_ARE_APART
+            UNIQUE_STREAMS
                 .error(format!("{other} is described twice"))
                 .primary(second.origin.clone(), "the second time")
                 .primary(first.origin.clone(), "the first time")
@@ -212,26 +212,29 @@ fn meeting(first: &Setting<Asset>, second: &Setting<Asset>) -> Option<Diagnostic
     if one.stream == other.stream {
         let name = &one.name;
         return Some(
-            STREAMS_ARE_APART
+            UNIQUE_STREAMS
                 .error(format!("two streams are named `{name}`"))
                 .primary(second.origin.clone(), "the second stream")
                 .primary(first.origin.clone(), "the first stream")
                 .help("rename one of them, or write one stream with the subjects of both"),
         );
     }
-    let (mine, theirs) = one.subjects.iter().find_map(|mine| {
-        let theirs = other.subjects.iter().find(|theirs| mine.meets(theirs))?;
-        Some((mine, theirs))
+    let (mine, other_subject) = one.subjects.iter().find_map(|mine| {
+        let other_subject = other
+            .subjects
+            .iter()
+            .find(|other_subject| mine.meets(other_subject))?;
+        Some((mine, other_subject))
     })?;
     Some(
-        STREAMS_ARE_APART
+        UNIQUE_STREAMS
             .error(format!(
                 "streams `{}` and `{}` have overlapping subjects",
                 one.stream, other.stream
             ))
             .primary(
                 second.origin.clone(),
-                format!("`{}` captures `{theirs}`", other.name),
+                format!("`{}` captures `{other_subject}`", other.name),
             )
             .primary(
                 first.origin.clone(),
@@ -327,7 +330,7 @@ fn streams_fit(view: &View<'_>, report: &mut Report) {
                         .help("write `.replicas(3)`"),
                 );
             }
-            if !(1..=MOST_COPIES).contains(&copies) {
+            if !(1..=MAX_REPLICAS).contains(&copies) {
                 report.push(
                     STREAMS_FIT
                         .error(format!("{value} cannot have {copies} replicas"))
@@ -361,8 +364,8 @@ fn streams_fit(view: &View<'_>, report: &mut Report) {
                 );
             }
         }
-        let room = store.saturating_mul(u64::try_from(servers).unwrap_or(u64::MAX));
-        if reserved > room && each_fits && servers > 0 {
+        let capacity = store.saturating_mul(u64::try_from(servers).unwrap_or(u64::MAX));
+        if reserved > capacity && each_fits && servers > 0 {
             let finding =
                 STREAMS_FIT.error(format!("the streams of `{name}` do not fit on its servers"));
             let all = nats.assets().iter().rev().fold(finding, |finding, stream| {
@@ -396,7 +399,7 @@ fn check_limits(nats: &Nats, report: &mut Report) {
     }
     for Setting { value, origin } in &nats.buckets {
         if let Some(history) = value.history
-            && !(1..=LONGEST_HISTORY).contains(&history)
+            && !(1..=MAX_HISTORY).contains(&history)
         {
             let name = &value.name;
             report.push(
@@ -404,13 +407,10 @@ fn check_limits(nats: &Nats, report: &mut Report) {
                     .error(format!(
                         "bucket `{name}` cannot keep {history} values of a key"
                     ))
-                    .primary(
-                        origin.clone(),
-                        format!("must be from 1 to {LONGEST_HISTORY}"),
-                    )
+                    .primary(origin.clone(), format!("must be from 1 to {MAX_HISTORY}"))
                     .help(format!(
                         "write `.history({})`",
-                        history.clamp(1, LONGEST_HISTORY)
+                        history.clamp(1, MAX_HISTORY)
                     )),
             );
         }
@@ -469,7 +469,7 @@ fn times_agree(view: &View<'_>, report: &mut Report) {
             } else if let Some(age) = age.filter(|age| *age < window) {
                 format!("it keeps messages for {age}, but its duplicate window is {window}")
             } else {
-                if window > LONGEST_WINDOW {
+                if window > MAX_DUPLICATE_WINDOW {
                     let title = format!(
                         "stream `{}` may exhaust the memory of its servers",
                         value.name

@@ -1,6 +1,6 @@
 //! Which changes endanger messages. Of the earlier description there is only the text in `settings.txt`.
 
-use crate::component::Detailed;
+use crate::component::NamedValue;
 use crate::literal::{Duration, Image, Size};
 use crate::model::{ChangeCost, OptionCost};
 use crate::product::nats::Subject;
@@ -25,21 +25,27 @@ pub(super) fn change_cost(
     after: Option<&str>,
 ) -> Option<ChangeCost> {
     let (before, after) = before.zip(after)?;
-    let told = match option {
+    let explanation = match option {
         "on" => match (before.split_once(", "), after.split_once(", ")) {
             (Some(_), None) => Some(SHRINKS),
             (None, Some((first, _))) if first != before => Some(LEAVES_ITS_HOST),
             (None, Some(_)) => return Some(GROWS),
             _ => return None,
         },
-        "stream" | "bucket" => danger(&Recorded::parse(before)?, &Recorded::parse(after)?),
+        "stream" | "bucket" => danger(
+            &RecordedAsset::parse(before)?,
+            &RecordedAsset::parse(after)?,
+        ),
         _ => return None,
     };
-    let cost = match told {
+    let cost = match explanation {
         Some(_) => OptionCost::DataDanger,
         None => OptionCost::Nothing,
     };
-    Some(ChangeCost { cost, told })
+    Some(ChangeCost {
+        cost,
+        told: explanation,
+    })
 }
 
 /// Whether empty servers of this release can outvote the one that has the messages.
@@ -53,28 +59,28 @@ pub(super) fn change_cost_before_2_12(
     after: Option<&str>,
 ) -> Option<ChangeCost> {
     let cost = change_cost(option, before, after)?;
-    let told = "before NATS 2.12, the new servers would erase the streams, so the first refuses to start; \
+    let explanation = "before NATS 2.12, the new servers would erase the streams, so the first refuses to start; \
         pin a later image, and deploy that before you add servers";
     Some(match cost == GROWS {
         true => ChangeCost {
             cost: OptionCost::DataDanger,
-            told: Some(told),
+            told: Some(explanation),
         },
         false => cost,
     })
 }
 
 /// A stream or bucket, read back from `USAGE (usage.>, 3 replicas, 1GiB, for 1h)`.
-struct Recorded<'t> {
+struct RecordedAsset<'t> {
     subjects: Vec<Subject>,
     replicas: u32,
     max_bytes: Size,
     optional: Vec<&'t str>,
 }
 
-impl<'t> Recorded<'t> {
+impl<'t> RecordedAsset<'t> {
     fn parse(text: &'t str) -> Option<Self> {
-        let details = Detailed::parse(text).details;
+        let details = NamedValue::parse(text).details;
         let subjects = details.iter().map_while(|word| word.parse().ok());
         let subjects: Vec<Subject> = subjects.collect();
         let mut rest = details.into_iter().skip(subjects.len());
@@ -112,7 +118,7 @@ impl<'t> Recorded<'t> {
 }
 
 /// How the change loses messages, if it does.
-fn danger(old: &Recorded<'_>, new: &Recorded<'_>) -> Option<&'static str> {
+fn danger(old: &RecordedAsset<'_>, new: &RecordedAsset<'_>) -> Option<&'static str> {
     let is_captured = |subject| new.subjects.iter().any(|wider| wider.covers(subject));
     let is_shorter = |age| old.max_age().is_none_or(|before| age < before);
     let dangers = [

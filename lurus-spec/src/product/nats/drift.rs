@@ -5,13 +5,13 @@ use std::collections::BTreeMap;
 use crate::component::{Lowering, Site};
 use crate::localization::Words;
 use crate::model::{FailureDomain, Loss};
-use crate::plan::{Comparison, Text};
+use crate::plan::{DriftCheck, Text};
 use crate::product::common::inline_script;
-use crate::product::nats::check::MOST_COPIES;
+use crate::product::nats::check::MAX_REPLICAS;
 use crate::product::nats::{ANSWERS, Nats, SETTINGS};
 
 /// Asks any server.
-pub(super) fn comparisons(nats: &Nats, lowering: &Lowering<'_>) -> Vec<Comparison> {
+pub(super) fn comparisons(nats: &Nats, lowering: &Lowering<'_>) -> Vec<DriftCheck> {
     let (assets, replicas) = (nats.assets(), needed_replicas(nats, &lowering.site));
     if assets.is_empty() && replicas <= 1 {
         return Vec::new();
@@ -24,7 +24,7 @@ pub(super) fn comparisons(nats: &Nats, lowering: &Lowering<'_>) -> Vec<Compariso
     }
     let script = [ANSWERS, SETTINGS, include_str!("compare.sh")].concat();
     let command = inline_script(&script, arguments);
-    vec![Comparison {
+    vec![DriftCheck {
         what: Words::new("streams", "流（stream）"),
         members: servers.map(|server| server.name.clone()).collect(),
         command: command.iter().map(Text::tokens).collect(),
@@ -36,8 +36,8 @@ fn needed_replicas(nats: &Nats, site: &Site<'_>) -> usize {
     let claims = site.described.survives.iter().map(|claim| &claim.value);
     let claims = claims.filter(|loss| !loss.except.contains(&nats.meta.name.value));
     let lost = claims.map(|loss| lost_servers(nats, site, loss)).max();
-    let most = nats.meta.hosts().len().min(MOST_COPIES as usize);
-    most.min(2 * lost.unwrap_or(0) + 1)
+    let max = nats.meta.hosts().len().min(MAX_REPLICAS as usize);
+    max.min(2 * lost.unwrap_or(0) + 1)
 }
 
 /// How many servers a loss takes at worst.

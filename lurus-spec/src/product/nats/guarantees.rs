@@ -10,35 +10,35 @@ use crate::plan::Details;
 pub(super) fn describe(nats: &Nats, site: &Site<'_>, details: &mut Details) {
     let name = &nats.meta.name.value;
     let sync = nats.unflushed(site).unwrap_or(Duration::secs(0));
-    let mut own = details.about(name, Kind::Durability);
-    own.ensures(&format!("fsync after <= {sync}"));
+    let mut writer = details.about(name, Kind::Durability);
+    writer.ensures(&format!("fsync after <= {sync}"));
     for stream in nats.streams.iter().map(|set| &set.value) {
         let asset = stream.asset();
-        let mut own = details.about(format!("{name}/{}", asset.stream), Kind::Durability);
-        limits(&asset, stream.expiry, &mut own);
+        let mut writer = details.about(format!("{name}/{}", asset.stream), Kind::Durability);
+        limits(&asset, stream.expiry, &mut writer);
         if !stream.is_queue() {
-            own.ensures("that consumed messages stay");
+            writer.ensures("that consumed messages stay");
         }
     }
     for bucket in nats.buckets.iter().map(|set| &set.value) {
         let asset = bucket.asset();
-        let mut own = details.about(format!("{name}/{}", asset.stream), Kind::Durability);
-        limits(&asset, bucket.expiry, &mut own);
-        own.ensures(&format!("history >= {}", bucket.history.unwrap_or(1)));
+        let mut writer = details.about(format!("{name}/{}", asset.stream), Kind::Durability);
+        limits(&asset, bucket.expiry, &mut writer);
+        writer.ensures(&format!("history >= {}", bucket.history.unwrap_or(1)));
         if bucket.direct_reads != Some(true) {
-            own.ensures("that reads see every acknowledged write");
+            writer.ensures("that reads see every acknowledged write");
         }
     }
 }
 
-fn limits(asset: &Asset, expiry: Option<Expiry>, own: &mut Writer<'_>) {
-    own.ensures(&format!("replicas >= {}", asset.replicas));
-    own.ensures(&format!("size limit >= {}", asset.size()));
+fn limits(asset: &Asset, expiry: Option<Expiry>, writer: &mut Writer<'_>) {
+    writer.ensures(&format!("replicas >= {}", asset.replicas));
+    writer.ensures(&format!("size limit >= {}", asset.size()));
     match expiry.and_then(Expiry::limit) {
-        Some(age) => own.ensures(&format!("age limit >= {age}")),
-        None => own.ensures("age limit >= unlimited"),
+        Some(age) => writer.ensures(&format!("age limit >= {age}")),
+        None => writer.ensures("age limit >= unlimited"),
     }
     if asset.refuses_when_full {
-        own.ensures("that nothing is dropped when it is full");
+        writer.ensures("that nothing is dropped when it is full");
     }
 }

@@ -27,7 +27,7 @@ pub(super) fn probes(nats: &Nats, lowering: &Lowering<'_>) -> Vec<ClientProbe> {
 
 /// Adds the probe's alert, if hosts report their probes.
 pub(super) fn with_alert(group: RuleGroup, site: &Site<'_>) -> RuleGroup {
-    if !site.hosts_told {
+    if !site.exports_host_metrics {
         return group;
     }
     let action = "Applications cannot log in, or a stream is missing or has no leader. `cargo xtask status` prints the error.";

@@ -2,10 +2,10 @@
 
 use std::fmt;
 
-use crate::component::Detailed;
+use crate::component::NamedValue;
 use crate::literal::{Duration, Input, LiteralError, Size, literal};
 use crate::model::leaves::{Leaves, Nested};
-use crate::model::{Refused, accept, accept_meant};
+use crate::model::{Refused, accept, accept_corrected};
 use crate::plan::checked;
 use crate::product::nats::asset::{Asset, Expiry, default_window, max_age, nanoseconds};
 use crate::product::nats::stream::is_word;
@@ -50,7 +50,7 @@ impl KeyValue {
     #[track_caller]
     pub fn new(name: impl Into<Input<KeyValueName>>) -> Self {
         let mut refused = Vec::new();
-        let name = accept_meant(&mut refused, "new", name.into(), Origin::caller());
+        let name = accept_corrected(&mut refused, "new", name.into(), Origin::caller());
         Self {
             name: name.unwrap_or_else(|| checked("unnamed")),
             replicas: 3,
@@ -164,7 +164,7 @@ impl fmt::Display for KeyValue {
         details.extend(self.history.map(|values| format!("history {values}")));
         details.extend(self.per_key_ttl.then(|| "per-key TTL".to_owned()));
         details.extend(self.direct_reads.map(|is| format!("direct reads {is}")));
-        write!(f, "{}", Detailed::new(self.name.as_ref(), &details))
+        write!(f, "{}", NamedValue::new(self.name.as_ref(), &details))
     }
 }
 

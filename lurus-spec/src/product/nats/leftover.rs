@@ -1,28 +1,28 @@
 //! What happens to a stream that is no longer described. The servers keep it, and streams may not have overlapping subjects.
 
-use crate::component::{Detailed, Leftover};
+use crate::component::{Leftover, NamedValue};
 use crate::product::nats::Subject;
 
 pub(super) const LEFTOVERS: &[Leftover] = &[
     Leftover {
         option: "stream",
         has_data: true,
-        told,
+        advice: describe_stream,
     },
     Leftover {
         option: "bucket",
         has_data: true,
-        told: told_of_bucket,
+        advice: describe_bucket,
     },
 ];
 
-fn told_of_bucket(gone: &str, _: &[&str]) -> String {
-    let name = Detailed::parse(gone).name;
+fn describe_bucket(removed: &str, _: &[&str]) -> String {
+    let name = NamedValue::parse(removed).name;
     format!("{name} stays with its keys, like a bucket that an application has created")
 }
 
-fn told(gone: &str, described: &[&str]) -> String {
-    let (name, subjects) = parts(gone);
+fn describe_stream(removed: &str, described: &[&str]) -> String {
+    let (name, subjects) = parts(removed);
     let delete = format!("`sh /etc/nats/ask.sh app '$JS.API.STREAM.DELETE.{name}'` on a server");
     let others = described.iter().map(|other| parts(other));
     let mut refused = others.filter(|(_, others)| {
@@ -39,7 +39,7 @@ fn told(gone: &str, described: &[&str]) -> String {
 
 /// The name and the subjects of a stream, from `USAGE (usage.>, 3 replicas, 1GiB)`.
 fn parts(stream: &str) -> (&str, Vec<Subject>) {
-    let Detailed { name, details } = Detailed::parse(stream);
+    let NamedValue { name, details } = NamedValue::parse(stream);
     let subjects = details.iter().map_while(|word| word.parse().ok());
     (name, subjects.collect())
 }
@@ -53,7 +53,7 @@ mod tests {
     fn a_stream_that_stays_refuses_one_with_its_messages() {
         let usage = Stream::new("USAGE").to_string();
         let said = |stream: Stream| {
-            told(
+            describe_stream(
                 &usage,
                 &["OTHER (other.>, 3 replicas, 1GiB)", &stream.to_string()],
             )

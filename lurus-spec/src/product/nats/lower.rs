@@ -41,11 +41,11 @@ pub(super) struct Configuration {
     /// Variables that hold the quoted route URLs, one per server. A standalone server has none.
     routes: Vec<String>,
     is_proxied: bool,
-    tls: Option<tls::Served>,
+    tls: Option<tls::TlsSettings>,
 }
 
 /// Seconds that JetStream of a server has to join its leader while the server reaches a majority. After that it restarts.
-pub(super) const PATIENCE: u32 = 60;
+pub(super) const TIMEOUT: u32 = 60;
 
 /// The data for `start.sh.hbs`.
 #[derive(Debug, Serialize)]
@@ -68,13 +68,13 @@ pub(super) struct Start {
 impl Start {
     /// The start script for one of this number of servers.
     pub(super) fn of(servers: usize) -> Self {
-        const APART: u32 = 2;
+        const ISOLATION_TIMEOUT: u32 = 2;
         Self {
             address: Symbol::OwnAddress.token(),
             monitor_port: Symbol::OwnPort(MONITOR.into()).token(),
-            apart: APART,
-            delay: format!("$((({} - 1) * {APART}))", Symbol::OwnIndex),
-            patience: PATIENCE,
+            apart: ISOLATION_TIMEOUT,
+            delay: format!("$((({} - 1) * {ISOLATION_TIMEOUT}))", Symbol::OwnIndex),
+            patience: TIMEOUT,
             round: 7,
             server_name: Symbol::OwnName.token(),
             others: servers / 2,
@@ -92,17 +92,17 @@ pub(super) struct Task {
 
 /// The data for `ask.sh.hbs`.
 #[derive(Debug, Serialize)]
-pub(super) struct Ask {
+pub(super) struct RequestScript {
     address: String,
     client_port: String,
     authority: Option<&'static str>,
 }
 
-impl Ask {
+impl RequestScript {
     /// Sends requests to the server in the same container.
-    pub(super) fn here(state: Encryption) -> Self {
+    pub(super) fn local(state: Encryption) -> Self {
         Self {
-            authority: tls::authority(state),
+            authority: tls::ca_file(state),
             address: Symbol::OwnAddress.token(),
             client_port: Symbol::OwnPort(CLIENT.into()).token(),
         }
@@ -200,7 +200,11 @@ fn servers(nats: &Nats, lowering: &Lowering<'_>) -> Workload {
                 // Scripts that are read again each time they run.
                 ConfigFile {
                     cost: Cost::Nothing,
-                    ..file("ask.sh", include_str!("ask.sh.hbs"), &Ask::here(state))
+                    ..file(
+                        "ask.sh",
+                        include_str!("ask.sh.hbs"),
+                        &RequestScript::local(state),
+                    )
                 },
                 ConfigFile {
                     cost: Cost::Nothing,
@@ -342,7 +346,7 @@ pub(super) fn configuration(
         lame_duck_grace: time(LAME_DUCK_GRACE),
         routes,
         is_proxied: false,
-        tls: tls::Served::of(state),
+        tls: tls::TlsSettings::of(state),
     }
 }
 
@@ -355,7 +359,7 @@ fn streams(nats: &Nats, lowering: &Lowering<'_>) -> Workload {
     });
     let task = Task {
         streams: streams.collect(),
-        authority: tls::authority(lowering.site.encryption(&nats.meta.name.value)),
+        authority: tls::ca_file(lowering.site.encryption(&nats.meta.name.value)),
     };
     Workload {
         kind: Kind::Task {
@@ -420,9 +424,9 @@ fn caught_up() -> Vec<Text> {
 pub(super) fn client_access(nats: &Nats, lowering: &Lowering<'_>) -> Vec<ClientAccess> {
     let meta = &nats.meta;
     let streams = nats.streams.iter().map(|stream| &stream.value);
-    let kept = streams.filter(|stream| !stream.is_queue());
-    let kept = kept.filter_map(|stream| Some((stream, stream.probe()?)));
-    let Some((stream, subject)) = kept.max_by_key(|(stream, _)| stream.replicas) else {
+    let stored_streams = streams.filter(|stream| !stream.is_queue());
+    let stored_streams = stored_streams.filter_map(|stream| Some((stream, stream.probe()?)));
+    let Some((stream, subject)) = stored_streams.max_by_key(|(stream, _)| stream.replicas) else {
         return Vec::new();
     };
     let mut contract = lowering.client_access(meta, "jetstream", &meta.name.value, &CLIENT.into());

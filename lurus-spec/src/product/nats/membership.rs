@@ -4,8 +4,8 @@ use serde_json::json;
 
 use crate::component::Lowering;
 use crate::plan::{
-    Body, ConfigFile, Cost, Details, Membership, MembershipContract, Order, Symbol, Transfer,
-    runbook_words,
+    Body, ConfigFile, Cost, Details, MemberCommand, Membership, MembershipContract, Symbol,
+    Transfer, quote_for_runbook,
 };
 use crate::product::common::{each_with_others, inline_script, quorum_recovery, runbook_script};
 use crate::product::nats::{ANSWERS, CLIENT, MONITOR, Nats, ROUTE, SETTINGS, STORE};
@@ -44,7 +44,7 @@ pub(super) fn contract(nats: &Nats, lowering: &Lowering<'_>) -> MembershipContra
 }
 
 /// New servers join by themselves. The first one takes out those that leave: it never does so itself.
-fn removal(nats: &Nats, lowering: &Lowering<'_>) -> Option<Order> {
+fn removal(nats: &Nats, lowering: &Lowering<'_>) -> Option<MemberCommand> {
     let peers = lowering.peers(&nats.meta.name.value, CLIENT);
     // One line, as a plan shows it. It is no file of the member, which may still have those of an older release.
     let script = include_str!("leave.sh").lines().map(str::trim);
@@ -55,7 +55,7 @@ fn removal(nats: &Nats, lowering: &Lowering<'_>) -> Option<Order> {
         false => "true".to_owned(),
     };
     let command = ["sh", "-c", &script, Membership::NAME];
-    Some(Order::new(&peers.first()?.name, command))
+    Some(MemberCommand::new(&peers.first()?.name, command))
 }
 
 pub(super) fn automate(nats: &Nats, lowering: &Lowering<'_>, details: &mut Details) {
@@ -71,7 +71,7 @@ pub(super) fn automate(nats: &Nats, lowering: &Lowering<'_>, details: &mut Detai
         "count": servers.len(),
         "servers": servers,
         "store": STORE,
-        "streams": runbook_words(nats.stream_names()),
+        "streams": quote_for_runbook(nats.stream_names()),
         "losses": runbook_script(&[ANSWERS, include_str!("losses.sh")].concat()),
     });
     details.automate(name, include_str!("commands.md.hbs"), &data);

@@ -35,15 +35,17 @@ use std::collections::BTreeMap;
 
 use crate::component::monitoring::exporters;
 use crate::component::{
-    ChangedDefault, Cluster, Component, Data, Declaration, Endpoint, EndpointRef, Group, Leftover,
-    Login, Lowering, Need, Part, Pause, Quorum, Reach, SecretDeclaration, Site, Speaks, Survival,
-    Transport, Value, place, place_task,
+    ChangedDefault, Cluster, Component, Data, Declaration, Endpoint, EndpointRef, FailoverTime,
+    Group, Leftover, Login, Lowering, Need, Part, Quorum, Reach, SecretDeclaration, Site, Speaks,
+    Survival, Transport, Value, place, place_task,
 };
 use crate::literal::{Duration, Name, Port, Size};
 use crate::localization::Words;
 use crate::model::{ChangeCosts, Described, Inventory, Meta, Refused, Setting, Upgrade};
-use crate::plan::{ClientAccess, Comparison, Details, Encrypted, Procedure, Rotation, Workload};
-use crate::product::common::{never_back, probe};
+use crate::plan::{
+    ClientAccess, Details, DriftCheck, EncryptionState, Procedure, Rotation, Workload,
+};
+use crate::product::common::{no_downgrade, probe};
 use crate::product::nats::asset::Asset;
 use crate::product::nats::leftover::LEFTOVERS;
 
@@ -211,20 +213,20 @@ impl Nats {
         }
     }
 
-    pub(in crate::product) fn pause(&self, site: &Site<'_>) -> Pause {
+    pub(in crate::product) fn pause(&self, site: &Site<'_>) -> FailoverTime {
         let name = &self.meta.name.value;
         let Some(delay) = proxy_delay(name, site) else {
             let variable = name.as_str().replace('-', "_");
-            return Pause {
+            return FailoverTime {
                 steps: vec![(Duration::secs(9), "streams elect their leaders")],
                 client_setting: Some(Words::new("a short ping interval", "较短的 ping 间隔")),
                 proxy_advice: Some(format!(
                     "write `.nats(&{variable}, 4223)` on an `HaProxy` that runs on the clients' hosts"
                 )),
-                ..Pause::default()
+                ..FailoverTime::default()
             };
         };
-        Pause {
+        FailoverTime {
             steps: vec![
                 (
                     delay,
@@ -233,10 +235,10 @@ impl Nats {
                 (Duration::secs(3), "the client reconnects"),
                 (Duration::secs(5), "a request that was under way times out"),
             ],
-            leaves_out: vec![
+            exclusions: vec![
                 "messages for subscribers on the lost host; JetStream delivers them again after `ack_wait`",
             ],
-            ..Pause::default()
+            ..FailoverTime::default()
         }
     }
 
@@ -294,8 +296,8 @@ impl Nats {
                 ..
             } = &asset.value;
             let may_be_lost = usize::try_from(replicas.saturating_sub(1) / 2).ok()?;
-            let at_least = servers.members.len().saturating_sub(may_be_lost);
-            if at_least <= majority.at_least {
+            let minimum = servers.members.len().saturating_sub(may_be_lost);
+            if minimum <= majority.minimum {
                 return None;
             }
             let what =
@@ -311,7 +313,7 @@ impl Nats {
                     format!("持有流 {stream} 的 {replicas} 个副本中多数的服务器"),
                 ),
                 of: servers.member_names().collect(),
-                at_least,
+                minimum,
             })
         });
         let of_streams: Vec<Survival> = of_streams.collect();
@@ -330,7 +332,7 @@ impl Nats {
 }
 
 impl Component for Nats {
-    fn comes_back_alone(&self) -> Option<Words> {
+    fn partial_restore_unit(&self) -> Option<Words> {
         Some(Words::new("streams", "流"))
     }
 
@@ -443,7 +445,7 @@ impl Component for Nats {
     }
 
     fn upgrades(&self) -> &'static [Upgrade] {
-        const { &[never_back("nats")] }
+        const { &[no_downgrade("nats")] }
     }
 
     fn change_costs(&self, inventory: &Inventory) -> ChangeCosts {
@@ -495,11 +497,11 @@ impl Component for Nats {
         operations::operations(self, lowering)
     }
 
-    fn comparisons(&self, lowering: &Lowering<'_>) -> Vec<Comparison> {
+    fn comparisons(&self, lowering: &Lowering<'_>) -> Vec<DriftCheck> {
         drift::comparisons(self, lowering)
     }
 
-    fn encrypted(&self, lowering: &Lowering<'_>) -> Encrypted {
+    fn encrypted(&self, lowering: &Lowering<'_>) -> EncryptionState {
         tls::encrypted(self, lowering)
     }
 

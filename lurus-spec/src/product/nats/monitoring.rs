@@ -10,7 +10,7 @@ use crate::product::nats::Nats;
 pub(super) fn metrics(meta: &Meta) -> Metrics {
     let name = &meta.name.value;
     Metrics {
-        beside: Some(name.clone()),
+        sidecar_of: Some(name.clone()),
         ..Metrics::new(
             name,
             &meta.derive("exporter"),
@@ -36,7 +36,7 @@ pub(super) fn rules(name: &Name, servers: usize) -> RuleGroup {
     let slow = server("gnatsd_varz_slow_consumers");
     let seen = server("gnatsd_varz_remotes");
     let used = server("gnatsd_varz_jetstream_stats_storage");
-    let room = server("gnatsd_varz_jetstream_config_max_storage");
+    let capacity = server("gnatsd_varz_jetstream_config_max_storage");
     let up = "up{$job,instance=\"a\",host=\"h\"}";
     let disabled = "jetstream_server_jetstream_disabled{$job,instance=\"a\",cluster=\"c\"}";
     let pending = "jetstream_consumer_num_pending{$job,instance=\"a\",stream_name=\"S\",consumer_name=\"c\",is_consumer_leader=\"true\"}";
@@ -128,8 +128,8 @@ pub(super) fn rules(name: &Name, servers: usize) -> RuleGroup {
                 "NATS {{ $labels.instance }} uses more than 85% of its JetStream storage",
                 "When it is full, publishing fails. Raise `.max_file_store(…)`. Lowering `.max_bytes(…)` of a stream deletes messages.",
             )
-            .fires(&[(&used, "90x60"), (&room, "100x60")], &with_id)
-            .silent(&[(&used, "10x60"), (&room, "100x60")]),
+            .fires(&[(&used, "90x60"), (&capacity, "100x60")], &with_id)
+            .silent(&[(&used, "10x60"), (&capacity, "100x60")]),
         )
         .alert(
             Alert::new(

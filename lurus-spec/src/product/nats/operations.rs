@@ -4,7 +4,7 @@ use serde_json::json;
 
 use crate::component::Lowering;
 use crate::plan::{Procedure, runbook};
-use crate::product::nats::lower::PATIENCE;
+use crate::product::nats::lower::TIMEOUT;
 use crate::product::nats::{MONITOR, Nats};
 
 pub(super) fn operations(nats: &Nats, lowering: &Lowering<'_>) -> Vec<Procedure> {
@@ -26,7 +26,7 @@ pub(super) fn operations(nats: &Nats, lowering: &Lowering<'_>) -> Vec<Procedure>
         "streams": nats.stream_names(),
         "forgets": forgets.map(|time| time.to_string()),
         "is_proxied": nats.is_proxied(&lowering.site),
-        "patience": PATIENCE,
+        "patience": TIMEOUT,
     });
     runbook(
         include_str!("runbook.md.hbs"),

@@ -57,7 +57,7 @@ fn application(nats: &Nats, servers: &[Name], is_proxied: bool) -> Rotation {
             "不会有客户端被拒绝：先有一台服务器接受新口令，其他服务器在客户端更换之前仍接受旧口令。服务器停止时，其客户端会在一秒内重新连接；此刻的发布会失败，需要重试。",
         ),
     };
-    let mut turns = vec![
+    let mut rotation_steps = vec![
         recreate(
             "Give the new password to one server",
             "让一台服务器使用新口令",
@@ -66,7 +66,7 @@ fn application(nats: &Nats, servers: &[Name], is_proxied: bool) -> Rotation {
         RotationStep::RecreateClients,
     ];
     if !others.is_empty() {
-        turns.push(recreate(
+        rotation_steps.push(recreate(
             "Give it to the other servers",
             "让其他服务器使用新口令",
             others,
@@ -75,7 +75,7 @@ fn application(nats: &Nats, servers: &[Name], is_proxied: bool) -> Rotation {
     Rotation {
         secret: nats.meta.secret("app-password"),
         explains,
-        turns,
+        steps: rotation_steps,
     }
 }
 
@@ -86,7 +86,7 @@ fn operators(nats: &Nats, servers: &[Name]) -> Rotation {
             "Only operators use this account, on the servers themselves. Clients reconnect within a second when their server stops.",
             "只有运维人员在服务器上使用该账户。服务器停止时，其客户端会在一秒内重新连接。",
         ),
-        turns: vec![recreate(
+        steps: vec![recreate(
             "Give the new password to the servers",
             "让各服务器使用新口令",
             servers,
@@ -113,8 +113,8 @@ fn routes(nats: &Nats, servers: &[Name]) -> Rotation {
             "The servers stay connected. Clients reconnect within a second when their server stops.",
             "服务器之间的连接不会中断。服务器停止时，其客户端会在一秒内重新连接。",
         ),
-        turns: vec![
-            RotationStep::Tell {
+        steps: vec![
+            RotationStep::Exec {
                 says: Words::new(
                     "Accept the new route password on every server",
                     "让每台服务器接受其他服务器的新口令",

@@ -5,10 +5,10 @@
 
 use std::fmt;
 
-use crate::component::Detailed;
+use crate::component::NamedValue;
 use crate::literal::{Duration, Input, LiteralError, Size, literal};
 use crate::model::leaves::{Leaves, Nested};
-use crate::model::{Refused, accept, accept_meant};
+use crate::model::{Refused, accept, accept_corrected};
 use crate::plan::checked;
 use crate::product::nats::Subject;
 use crate::product::nats::asset::{Asset, Expiry, default_window, max_age, nanoseconds};
@@ -87,8 +87,8 @@ impl Stream {
         let fallback: StreamName = "UNNAMED"
             .parse()
             .expect("a literal that is a stream's name");
-        let name =
-            accept_meant(&mut refused, "new", name.into(), Origin::caller()).unwrap_or(fallback);
+        let name = accept_corrected(&mut refused, "new", name.into(), Origin::caller())
+            .unwrap_or(fallback);
         Self {
             name,
             subjects: Vec::new(),
@@ -107,7 +107,7 @@ impl Stream {
     #[track_caller]
     pub fn subject(mut self, subject: impl Into<Input<Subject>>) -> Self {
         let origin = Origin::caller();
-        let subject = accept_meant(&mut self.refused, "subject", subject.into(), origin);
+        let subject = accept_corrected(&mut self.refused, "subject", subject.into(), origin);
         self.subjects.extend(subject);
         self
     }
@@ -272,7 +272,7 @@ impl fmt::Display for Stream {
             Discard::New => "refuses when full",
         });
         details.extend(retention.into_iter().chain(discard).map(str::to_owned));
-        write!(f, "{}", Detailed::new(self.name.as_ref(), &details))
+        write!(f, "{}", NamedValue::new(self.name.as_ref(), &details))
     }
 }
 

@@ -7,9 +7,9 @@ use crate::fixture::{NODES, SIX, cluster_of_six, codes, errors, file, plan};
 use crate::literal::{Name, SecretName, Size};
 use crate::model::Encryption;
 use crate::model::Loss;
-use crate::plan::{Act, ProcedureKind, RotationStep, checked};
-use crate::product::nats::lower::{Ask, Start, Task, TaskStream, configuration};
-use crate::product::nats::tls::Served;
+use crate::plan::{MemberAction, ProcedureKind, RotationStep, checked};
+use crate::product::nats::lower::{RequestScript, Start, Task, TaskStream, configuration};
+use crate::product::nats::tls::TlsSettings;
 use crate::product::nats::{
     Discard, KeyValue, Nats, Retention, Stream, StreamName, Subject, backup,
 };
@@ -39,27 +39,27 @@ fn the_templates_read_what_they_are_given() {
         Encryption::Accepted,
         None,
     );
-    let mut mistakes = check_against(include_str!("nats.conf.hbs"), &example);
+    let mut errors = check_against(include_str!("nats.conf.hbs"), &example);
     let task = Task {
         authority: None,
         streams: vec![TaskStream::default()],
     };
-    mistakes.extend(check_against(include_str!("streams.sh.hbs"), &task));
-    mistakes.extend(check_against(
+    errors.extend(check_against(include_str!("streams.sh.hbs"), &task));
+    errors.extend(check_against(
         include_str!("ask.sh.hbs"),
-        &Ask::here(Encryption::Accepted),
+        &RequestScript::local(Encryption::Accepted),
     ));
-    let served = Served::of(Encryption::Accepted);
-    mistakes.extend(check_against(include_str!("tls.sh.hbs"), &served));
+    let served = TlsSettings::of(Encryption::Accepted);
+    errors.extend(check_against(include_str!("tls.sh.hbs"), &served));
     for script in [
         include_str!("start.sh.hbs"),
         include_str!("route.sh.hbs"),
         include_str!("temporary-login.sh.hbs"),
         include_str!("check.sh.hbs"),
     ] {
-        mistakes.extend(check_against(script, &Start::of(3)));
+        errors.extend(check_against(script, &Start::of(3)));
     }
-    assert!(mistakes.is_empty(), "{mistakes:?}");
+    assert!(errors.is_empty(), "{errors:?}");
 }
 
 #[test]
@@ -325,23 +325,23 @@ fn the_edge_of_each_rule_is_fine() {
 
 #[test]
 fn a_client_always_finds_a_server_that_takes_its_password() {
-    let turns = |servers: usize| {
+    let rotation_steps = |servers: usize| {
         let mut cluster = cluster_of_six().disposable();
         cluster.add(Nats::new("nats").on(SIX[..servers].to_vec()));
         let mut plan = plan(&cluster, "local");
         let rotation = plan
             .rotations
             .remove(&checked::<SecretName>("nats-app-password"));
-        let turns = rotation.unwrap().turns.into_iter();
-        let turns = turns.map(|turn| match turn {
+        let rotation_steps = rotation.unwrap().steps.into_iter();
+        let rotation_steps = rotation_steps.map(|rotation_step| match rotation_step {
             RotationStep::Recreate { members, .. } => members.len(),
             RotationStep::RecreateClients => 0,
-            RotationStep::Tell { .. } => panic!("a server has one password"),
+            RotationStep::Exec { .. } => panic!("a server has one password"),
         });
-        turns.collect::<Vec<_>>()
+        rotation_steps.collect::<Vec<_>>()
     };
-    assert_eq!(turns(3), [1, 0, 2]);
-    assert_eq!(turns(1), [1, 0]);
+    assert_eq!(rotation_steps(3), [1, 0, 2]);
+    assert_eq!(rotation_steps(1), [1, 0]);
 }
 
 #[test]
@@ -349,9 +349,9 @@ fn servers_accept_a_new_password_before_one_of_them_uses_it() {
     let plan = plan(&with(three()), "hosts");
     let rotation = &plan.rotations[&checked::<SecretName>("nats-route-password")];
     let [
-        RotationStep::Tell { members: told, .. },
+        RotationStep::Exec { members: told, .. },
         RotationStep::Recreate { members, .. },
-    ] = &rotation.turns[..]
+    ] = &rotation.steps[..]
     else {
         panic!("{rotation:?}");
     };
@@ -394,18 +394,18 @@ fn the_last_server_leaves_jetstream_before_it_stops() {
     let (Some(_), Some(remove), None) = (growing.next(), growing.next(), growing.next()) else {
         panic!("more servers, and fewer");
     };
-    let (asked, act) = &remove.steps[0].acts[0];
-    let Act::Run(words) = act else {
+    let (asked, act) = &remove.steps[0].actions[0];
+    let MemberAction::Run(args) = act else {
         panic!("{act:?}");
     };
     assert_eq!(asked.as_str(), "nats-1");
-    assert!(words.ends_with(&[
+    assert!(args.ends_with(&[
         "$JS.API.SERVER.REMOVE".to_owned(),
         r#"{"peer":"nats-3"}"#.to_owned()
     ]));
     // Two remain.
-    let (_, counted) = &remove.steps[1].acts[0];
-    assert!(matches!(counted, Act::Run(words) if words.last().unwrap() == "2"));
+    let (_, counted) = &remove.steps[1].actions[0];
+    assert!(matches!(counted, MemberAction::Run(args) if args.last().unwrap() == "2"));
 }
 
 #[test]

@@ -4,7 +4,7 @@ use serde::Serialize;
 
 use crate::component::Lowering;
 use crate::model::Encryption;
-use crate::plan::{Encrypted, Order, Symbol, Tls};
+use crate::plan::{EncryptionState, MemberCommand, Symbol, Tls};
 use crate::product::nats::{ANSWERS, CONNECTIONS, MONITOR, Nats};
 
 /// The script that `tls.sh.hbs` becomes.
@@ -12,7 +12,7 @@ pub(super) const SCRIPT: &str = "/etc/nats/tls.sh";
 
 /// The data for `tls.sh.hbs`, and for the lines of `nats.conf.hbs` about TLS.
 #[derive(Debug, Serialize)]
-pub(super) struct Served {
+pub(super) struct TlsSettings {
     /// The settings, on one line, so that the script finds them.
     block: String,
     allows_plain: bool,
@@ -21,12 +21,12 @@ pub(super) struct Served {
     monitor_port: String,
 }
 
-impl Served {
+impl TlsSettings {
     pub(super) fn of(state: Encryption) -> Option<Self> {
-        let (chain, key, authority) = (Tls::CHAIN, Tls::KEY, Tls::AUTHORITY);
+        let (chain, key, ca) = (Tls::CHAIN, Tls::KEY, Tls::AUTHORITY);
         state.is_served().then(|| Self {
             block: format!(
-                r#"tls {{ cert_file: "{chain}", key_file: "{key}", ca_file: "{authority}", timeout: 5 }}"#
+                r#"tls {{ cert_file: "{chain}", key_file: "{key}", ca_file: "{ca}", timeout: 5 }}"#
             ),
             allows_plain: state.allows_plain(),
             for_routes: state.is_used(),
@@ -37,28 +37,28 @@ impl Served {
 }
 
 /// The file with which scripts verify servers, if they speak TLS.
-pub(super) fn authority(state: Encryption) -> Option<&'static str> {
+pub(super) fn ca_file(state: Encryption) -> Option<&'static str> {
     state.is_used().then_some(Tls::AUTHORITY)
 }
 
-pub(super) fn encrypted(nats: &Nats, lowering: &Lowering<'_>) -> Encrypted {
+pub(super) fn encrypted(nats: &Nats, lowering: &Lowering<'_>) -> EncryptionState {
     let name = &nats.meta.name.value;
     let servers = lowering.peers(name, MONITOR);
     let each = servers.iter();
     let turn = |to| {
         each.clone()
-            .map(|server| Order::new(&server.name, ["sh", SCRIPT, to]))
+            .map(|server| MemberCommand::new(&server.name, ["sh", SCRIPT, to]))
             .collect()
     };
-    let mut steps = Encrypted::default();
+    let mut steps = EncryptionState::default();
     match lowering.site.encryption(name) {
         Encryption::Off => {}
         Encryption::Offered => steps.falling = turn("no"),
         Encryption::Accepted => steps.rising = turn("yes"),
-        Encryption::Required => steps.plain_clients.extend(each.map(|server| {
+        Encryption::Required => steps.plaintext_clients.extend(each.map(|server| {
             let page = format!("http://{server}/connz?auth=1&limit={CONNECTIONS}");
             let script = [ANSWERS, include_str!("plain.sh")].concat();
-            Order::new(&server.name, ["sh", "-c", &script, "plain.sh", &page])
+            MemberCommand::new(&server.name, ["sh", "-c", &script, "plain.sh", &page])
         })),
     }
     steps

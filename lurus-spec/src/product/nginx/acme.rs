@@ -7,14 +7,14 @@
 mod check;
 
 use crate::component::monitoring::{Alert, Metrics, RuleGroup, Severity};
-use crate::component::{Declaration, Group, Lowering, Site, place_beside};
+use crate::component::{Declaration, Group, Lowering, Site, place_sidecars};
 use crate::literal::{Duration, LiteralError, Port, Size, literal};
 use crate::localization::Words;
 use crate::model::leaves::{Leaves, Nested};
 use crate::model::{Certificate, Setting};
 use crate::plan::{
-    Acme, Body, ConfigDir, ConfigFile, Cost, Ingress, Internal, Issuer, Outside, Resources, Symbol,
-    Text, Workload, checked,
+    Acme, Body, ConfigDir, ConfigFile, Cost, ExternalClients, Ingress, Internal, Issuer, Resources,
+    Symbol, Text, Workload, checked,
 };
 use crate::product::nginx::certificates;
 use crate::product::nginx::{HTTP, Nginx, dns};
@@ -74,8 +74,8 @@ pub(super) fn orders(nginx: &Nginx) -> Option<Acme> {
 }
 
 fn directory(nginx: &Nginx) -> &str {
-    let own = nginx.acme_directory.as_ref();
-    own.map_or(LETS_ENCRYPT, |set| set.value.as_str())
+    let custom_directory = nginx.acme_directory.as_ref();
+    custom_directory.map_or(LETS_ENCRYPT, |set| set.value.as_str())
 }
 
 pub(super) fn declare(nginx: &Nginx, site: &Site<'_>, declaration: &mut Declaration) {
@@ -88,7 +88,7 @@ pub(super) fn declare(nginx: &Nginx, site: &Site<'_>, declaration: &mut Declarat
         (Port::constant(8082), first.origin.clone()),
         Setting::into_parts,
     );
-    let members = place_beside(
+    let members = place_sidecars(
         meta,
         site,
         &name,
@@ -107,7 +107,7 @@ pub(super) fn declare(nginx: &Nginx, site: &Site<'_>, declaration: &mut Declarat
         declaration.ingress.push(Ingress {
             group: meta.name.value.clone(),
             port: HTTP.into(),
-            from: Outside::Anyone,
+            from: ExternalClients::Anyone,
         });
     }
     if site.monitored {

@@ -2,15 +2,15 @@
 
 use crate::literal::AbsPath;
 use crate::model::{Certificate, Setting};
-use crate::plan::{Content, Cost, Provided, checked};
+use crate::plan::{Content, Cost, ProvidedFiles, checked};
 
-pub(super) fn provided(certificate: &Setting<Certificate>, cost: Cost) -> Provided {
+pub(super) fn provided(certificate: &Setting<Certificate>, cost: Cost) -> ProvidedFiles {
     let names = certificate
         .value
         .names
         .iter()
         .map(|name| name.value.clone());
-    Provided {
+    ProvidedFiles {
         name: certificate.value.name.clone(),
         mount: folder(&certificate.value),
         content: Content::Certificate {

@@ -6,7 +6,7 @@ use crate::component::{Check, Rule, View};
 use crate::literal::DomainName;
 use crate::localization::listed;
 use crate::model::Setting;
-use crate::product::common::http::balancer::{self, Handed};
+use crate::product::common::http::balancer::{self, BalancerRoute};
 use crate::product::common::http::edge;
 use crate::product::nginx::{Nginx, VirtualHost};
 use crate::report::Report;
@@ -15,16 +15,16 @@ use crate::report::Report;
 pub(crate) const RULES: &[Rule] = &[
     HTTP,
     ONCE,
-    PATIENCE,
+    IDLE_TIMEOUT,
     COVERED,
     CERTIFICATE,
-    NOTHING,
-    ROOM,
+    NO_ROUTES,
+    CAPACITY,
     PROXIES,
     REDIRECTS,
     STICKY,
     super::directives::duplicates::GENERATED,
-    super::directives::routing::TAKEN,
+    super::directives::routing::SHADOWED_ROUTE,
     super::directives::routing::BYPASS,
     super::directives::duplicates::VERBATIM,
     super::logs::HARMLESS,
@@ -37,9 +37,9 @@ pub(crate) const RULES: &[Rule] = &[
 const HTTP: Rule = Rule {
     code: "L1230",
     ensures: "Ensure every route points to an HTTP endpoint.",
-    explain: balancer::SPEAKS_HTTP,
+    explain: balancer::HTTP_PROTOCOL_HELP,
     source: "ngx_http_proxy_module: proxy_pass speaks HTTP to its servers",
-    check: Check::Described(speaks_http),
+    check: Check::Described(check_http_protocol),
 };
 
 const ONCE: Rule = Rule {
@@ -55,7 +55,7 @@ path gets the request."#,
     check: Check::Described(once),
 };
 
-const PATIENCE: Rule = Rule {
+const IDLE_TIMEOUT: Rule = Rule {
     code: "L1232",
     ensures: "Ensure Nginx waits at least as long as the service behind it may take.",
     explain: r#"An AI model may need minutes to send its first token. If Nginx gives up before that, the user sees `504
@@ -68,7 +68,7 @@ Raise the timeout of the route (`.timeout(…)`) or of Nginx, or lower the timeo
 After a reload, and when Nginx stops, in-flight requests have the `.drain(…)` time to finish. Leave it out, or write at
 least the timeout of the slowest service."#,
     source: "ngx_http_proxy_module: proxy_read_timeout is the time between two reads",
-    check: Check::Described(patience),
+    check: Check::Described(check_idle_timeout),
 };
 
 const COVERED: Rule = Rule {
@@ -100,7 +100,7 @@ certificate for development."#,
     check: Check::Described(certificate),
 };
 
-const NOTHING: Rule = Rule {
+const NO_ROUTES: Rule = Rule {
     code: "L1235",
     ensures: "Ensure Nginx serves at least one domain name, and every domain name has a route.",
     explain: r#"Without domain names, Nginx refuses every TLS handshake. A domain name without routes responds to every
@@ -110,10 +110,10 @@ Add the domain names and their routes, with the references that `add` returned:
 
     Nginx::new(…).serves(VirtualHost::new("api.lurus.cn").route("/", api.http()))"#,
     source: "the meaning of a load balancer",
-    check: Check::Described(nothing),
+    check: Check::Described(check_has_routes),
 };
 
-const ROOM: Rule = Rule {
+const CAPACITY: Rule = Rule {
     code: "L1236",
     ensures: "Warn if Nginx has too little memory for the largest request body that it allows.",
     explain: r#"Nginx receives a whole request body before it passes it on, so that a slow upload holds no worker of the service. With
@@ -123,7 +123,7 @@ refuse a body that does not fit with 500.
 
 Remove `.buffer_in_memory()`, or lower `.max_body(…)`. A route with `.unbuffered()` needs no space."#,
     source: "ngx_http_core_module: client_body_temp_path; Linux, cgroup v2: pages of a tmpfs count for the process that writes them",
-    check: Check::Described(room),
+    check: Check::Described(check_capacity),
 };
 
 const PROXIES: Rule = Rule {
@@ -201,12 +201,15 @@ fn sticky(view: &View<'_>, report: &mut Report) {
         };
         let endpoint = declaration.endpoint(&route.to.endpoint);
         let onward = endpoint.into_iter().flat_map(|endpoint| &endpoint.hands_on);
-        let onward = onward.filter(|way| {
-            route.path.as_str().starts_with(&way.path) || way.path.starts_with(route.path.as_str())
+        let onward = onward.filter(|onward_route| {
+            route.path.as_str().starts_with(&onward_route.path)
+                || onward_route.path.starts_with(route.path.as_str())
         });
         let sticky = &declaration.edge_options.sticky;
-        if !onward.clone().any(|way| sticky.contains(&way.to))
-            && let Some(way) = onward.max_by_key(|way| way.path.len())
+        if !onward
+            .clone()
+            .any(|onward_route| sticky.contains(&onward_route.to))
+            && let Some(onward_route) = onward.max_by_key(|onward_route| onward_route.path.len())
         {
             report.push(
                 STICKY
@@ -215,7 +218,7 @@ fn sticky(view: &View<'_>, report: &mut Report) {
                         route.origin.clone(),
                         format!("keeps a client at one `{proxy}` only"),
                     )
-                    .secondary(way.origin.clone(), "picks the instance")
+                    .secondary(onward_route.origin.clone(), "picks the instance")
                     .help(format!(
                         "write `.sticky()` on the route of `{proxy}` instead"
                     )),
@@ -224,31 +227,32 @@ fn sticky(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn handed<'v>(view: &'v View<'_>) -> impl Iterator<Item = Handed<'v>> {
+fn balancer_routes<'v>(view: &'v View<'_>) -> impl Iterator<Item = BalancerRoute<'v>> {
     let hosts = view
         .all::<Nginx>()
         .flat_map(|(nginx, _)| nginx.virtual_hosts.iter().map(move |host| (nginx, host)));
     hosts.flat_map(|(nginx, host)| {
         let routes = host.value.routes.iter();
-        routes.map(move |route| Handed {
+        routes.map(move |route| BalancerRoute {
             route,
-            beside: host.value.routes.iter().collect(),
+            competitors: host.value.routes.iter().collect(),
             requests: format!("{}{}", host.value.name, route.paths()),
             balancer: &nginx.meta.name.value,
-            waits: nginx.patience(route),
+            waits: nginx.idle_timeout(route),
         })
     })
 }
 
-fn speaks_http(view: &View<'_>, report: &mut Report) {
-    balancer::speaks_http(view, &HTTP, handed(view), report);
+fn check_http_protocol(view: &View<'_>, report: &mut Report) {
+    balancer::check_http_protocol(view, &HTTP, balancer_routes(view), report);
 }
 
-fn patience(view: &View<'_>, report: &mut Report) {
-    balancer::patience(view, &PATIENCE, handed(view), report);
+fn check_idle_timeout(view: &View<'_>, report: &mut Report) {
+    balancer::check_idle_timeout(view, &IDLE_TIMEOUT, balancer_routes(view), report);
     for (nginx, _) in view.all::<Nginx>() {
-        let own = handed(view).filter(|handed| *handed.balancer == nginx.meta.name.value);
-        balancer::drains(view, &PATIENCE, nginx.drain.as_ref(), own, report);
+        let own =
+            balancer_routes(view).filter(|forwarded| *forwarded.balancer == nginx.meta.name.value);
+        balancer::drains(view, &IDLE_TIMEOUT, nginx.drain.as_ref(), own, report);
     }
 }
 
@@ -369,10 +373,10 @@ fn certificate(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn room(view: &View<'_>, report: &mut Report) {
+fn check_capacity(view: &View<'_>, report: &mut Report) {
     for (nginx, _) in view.all::<Nginx>() {
         let (largest, allowed) = nginx.largest_body();
-        let room = nginx.room_for_bodies();
+        let capacity = nginx.body_buffer_size();
         let name = &nginx.meta.name.value;
         for (
             route,
@@ -380,13 +384,13 @@ fn room(view: &View<'_>, report: &mut Report) {
                 value: limit,
                 origin,
             },
-        ) in nginx.own_body_limits()
+        ) in nginx.custom_body_limits()
         {
             let is_held = !route.unbuffered && (route.streaming || nginx.buffers_requests());
-            if is_held && !nginx.buffers_on_disk() && (limit > room || limit.bytes() == 0) {
+            if is_held && !nginx.buffers_on_disk() && (limit > capacity || limit.bytes() == 0) {
                 report.push(
-                    ROOM.warning(format!(
-                        "`{name}` allows larger request bodies than fit into its {room} for them"
+                    CAPACITY.warning(format!(
+                        "`{name}` allows larger request bodies than fit into its {capacity} for them"
                     ))
                     .primary(origin, "such an upload fails with 500")
                     .help("remove `.buffer_in_memory()` from the edge, or add `.unbuffered()` to the route"),
@@ -404,22 +408,23 @@ fn room(view: &View<'_>, report: &mut Report) {
                     .as_ref()
                     .filter(|_| nginx.max_body.is_none());
                 report.push(
-                    ROOM.warning(format!(
-                        "`{name}` does not buffer uploads, so slow ones hold the services"
-                    ))
-                    .primary(
-                        small.map_or(allowed, |set| set.origin.clone()),
-                        format!("four of the largest bodies do not fit into {room}"),
-                    )
-                    .help("remove `.buffer_in_memory()`, or lower `.max_body(…)`"),
+                    CAPACITY
+                        .warning(format!(
+                            "`{name}` does not buffer uploads, so slow ones hold the services"
+                        ))
+                        .primary(
+                            small.map_or(allowed, |set| set.origin.clone()),
+                            format!("four of the largest bodies do not fit into {capacity}"),
+                        )
+                        .help("remove `.buffer_in_memory()`, or lower `.max_body(…)`"),
                 );
             }
             continue;
         }
         if largest.bytes() == 0 {
             report.push(
-                ROOM.warning(format!(
-                    "`{name}` allows request bodies of any size, but has memory for {room}"
+                CAPACITY.warning(format!(
+                    "`{name}` allows request bodies of any size, but has memory for {capacity}"
                 ))
                 .primary(allowed, "Nginx treats 0 as no limit")
                 .help("write the largest size that a request body may have, such as `.max_body(\"64MiB\")`"),
@@ -427,12 +432,12 @@ fn room(view: &View<'_>, report: &mut Report) {
             continue;
         }
         let set = nginx.meta.memory.as_ref();
-        let Some(memory) = set.filter(|_| largest > room) else {
+        let Some(memory) = set.filter(|_| largest > capacity) else {
             continue;
         };
         report.push(
-            ROOM.warning(format!(
-                "`{name}` allows request bodies of {largest}, but has memory for {room}"
+            CAPACITY.warning(format!(
+                "`{name}` allows request bodies of {largest}, but has memory for {capacity}"
             ))
             .primary(memory.origin.clone(), "too little for the largest body")
             .secondary(allowed, format!("allows {largest}"))
@@ -443,12 +448,12 @@ fn room(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn nothing(view: &View<'_>, report: &mut Report) {
+fn check_has_routes(view: &View<'_>, report: &mut Report) {
     for (nginx, _) in view.all::<Nginx>() {
         let name = &nginx.meta.name;
         if nginx.virtual_hosts.is_empty() {
             report.push(
-                NOTHING
+                NO_ROUTES
                     .error(format!("`{}` serves no domain name", name.value))
                     .primary(name.origin.clone(), "would refuse every request")
                     .help("add `.serves(VirtualHost::new(\"…\").route(\"/\", …))`"),
@@ -463,7 +468,7 @@ fn nothing(view: &View<'_>, report: &mut Report) {
                     .any(|refused| refused.option == "redirects_to");
             if host.value.routes.is_empty() && !redirects {
                 report.push(
-                    NOTHING
+                    NO_ROUTES
                         .error(format!("{} has no route", host.value.name))
                         .primary(
                             host.origin.clone(),

@@ -15,7 +15,7 @@ use crate::product::nginx::{Nginx, NginxDirective, Route, VirtualHost};
 use crate::report::Origin;
 
 /// A statement, and what it was written on.
-pub(super) struct Written<'a> {
+pub(super) struct CustomDirective<'a> {
     pub(super) statement: Statement<'a>,
     pub(super) origin: &'a Origin,
     nginx: &'a Nginx,
@@ -23,7 +23,7 @@ pub(super) struct Written<'a> {
     route: Option<&'a Route>,
 }
 
-impl<'a> Written<'a> {
+impl<'a> CustomDirective<'a> {
     pub(super) fn all(nginx: &'a Nginx) -> Vec<Self> {
         let mut places = vec![(&nginx.directives, None, None)];
         for Setting { value: host, .. } in &nginx.virtual_hosts {

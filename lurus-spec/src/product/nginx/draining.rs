@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::component::{EndpointRef, Lowering, Need, Reached, Way};
+use crate::component::{EndpointRef, Lowering, Need, ProxyChoice, ResolvedEndpoint};
 use crate::literal::{Duration, Name};
 use crate::localization::Words;
-use crate::plan::{Comparison, Draining, PortName, Symbol, Text};
-use crate::product::common::http::balancer::{ASKED_EVERY, destinations, local_readiness};
+use crate::plan::{Draining, DriftCheck, PortName, Symbol, Text};
+use crate::product::common::http::balancer::{CHECK_INTERVAL, destinations, local_readiness};
 use crate::product::nginx::Nginx;
 
 /// The copy that `nginx.sh` makes of itself at start. COMPAT(0.2.0): an instance may have none, and is then not drained.
@@ -19,7 +19,7 @@ pub(super) fn draining(nginx: &Nginx, lowering: &Lowering<'_>) -> Option<Drainin
     let mut servers: BTreeMap<Name, BTreeSet<Name>> = BTreeMap::new();
     let (mut checks, mut forwarded) = (BTreeMap::new(), BTreeMap::new());
     for (group, port) in groups.filter(|(group, _)| lowering.members(group).len() > 1) {
-        let behind = called_on_own_host(group, lowering);
+        let behind = host_local_dependencies(group, lowering);
         forwarded.extend(awaited_in_proxy(group, lowering));
         for server in lowering.members(group) {
             let check = check(lowering, group, port, &server.name);
@@ -33,13 +33,13 @@ pub(super) fn draining(nginx: &Nginx, lowering: &Lowering<'_>) -> Option<Drainin
         }
     }
     (!servers.is_empty()).then(|| Draining {
-        take_out: script("drain"),
-        put_back: script("enable"),
+        drain: script("drain"),
+        undrain: script("enable"),
         list: script("drained"),
         servers,
         forwarded,
         checks,
-        proxy_delay: Duration::secs(ASKED_EVERY + 1),
+        proxy_delay: Duration::secs(CHECK_INTERVAL + 1),
     })
 }
 
@@ -62,7 +62,9 @@ fn awaited_in_proxy(proxy: &Name, lowering: &Lowering<'_>) -> Vec<(Name, (Name, 
             .endpoint(endpoint)
             .is_some_and(|found| found.protocol == "http");
         match lowering.reached(proxy, endpoint) {
-            Some(Reached::Beside { group, port }) if is_http && *group == endpoint.component => {
+            Some(ResolvedEndpoint::Colocated { group, port })
+                if is_http && *group == endpoint.component =>
+            {
                 ports.entry(group).or_default().push(port);
             }
             _ => drop(called.insert(&endpoint.component)),
@@ -80,9 +82,9 @@ fn awaited_in_proxy(proxy: &Name, lowering: &Lowering<'_>) -> Vec<(Name, (Name, 
             let address = |port: &&PortName| Symbol::Inside(instance.name.clone(), (*port).clone());
             let addresses = BTreeSet::from_iter(ports.iter().map(|port| address(port).token()));
             let addresses = Vec::from_iter(addresses).join(" ");
-            let words = ["sh", "-c", &script, "sh", &addresses].map(str::to_owned);
-            let words = words.map(Text::from).to_vec();
-            commands.push((instance.name.clone(), (here.name.clone(), words)));
+            let args = ["sh", "-c", &script, "sh", &addresses].map(str::to_owned);
+            let args = args.map(Text::from).to_vec();
+            commands.push((instance.name.clone(), (here.name.clone(), args)));
         }
     }
     commands
@@ -97,28 +99,28 @@ pub(super) fn checks(nginx: &Nginx, lowering: &Lowering<'_>) -> String {
         else {
             continue;
         };
-        let ways: Vec<_> = lowering
+        let onward_routes: Vec<_> = lowering
             .endpoint(endpoint)
             .into_iter()
             .flat_map(|found| &found.hands_on)
-            .filter(|way| is_checked_through(endpoint, &way.to, lowering))
+            .filter(|onward_route| is_checked_through(endpoint, &onward_route.to, lowering))
             .collect();
         for server in lowering.members(group) {
             let address = Symbol::Lasting(server.name.clone(), port.clone()).token();
-            for way in &ways {
-                let service = &way.to.component;
-                let mut words = http_check(lowering, service, address.clone(), &way.path);
-                words.push("X-Readiness-Check: 1".to_owned());
-                all.insert(format!("{}:{service}", server.name), words);
+            for onward_route in &onward_routes {
+                let service = &onward_route.to.component;
+                let mut args = http_check(lowering, service, address.clone(), &onward_route.path);
+                args.push("X-Readiness-Check: 1".to_owned());
+                all.insert(format!("{}:{service}", server.name), args);
             }
             let own = all.entry(server.name.to_string()).or_insert(vec![address]);
-            if let Some(words) = request(lowering, group, port, &server.name) {
-                *own = words;
+            if let Some(args) = request(lowering, group, port, &server.name) {
+                *own = args;
             }
         }
     }
     all.iter()
-        .map(|(name, words)| format!("{name}\t{}\n", words.join("\t")))
+        .map(|(name, args)| format!("{name}\t{}\n", args.join("\t")))
         .collect()
 }
 
@@ -129,7 +131,7 @@ pub(super) fn is_checked_through(
     lowering: &Lowering<'_>,
 ) -> bool {
     let declaration = lowering.declaration(&proxy.component);
-    declaration.is_some_and(|own| own.image == Some("caddy"))
+    declaration.is_some_and(|declared| declared.image == Some("caddy"))
         && local_readiness(lowering, &proxy.component, service).is_some()
 }
 
@@ -174,10 +176,10 @@ pub(super) fn check(
 ) -> Option<Vec<Text>> {
     const CONNECT: &str =
         r#"at=$1 probe=$2; shift 2; exec nc -w 4 "${at%:*}" "${at##*:}" -e sh -c "$probe" sh "$@""#;
-    let mut words = request(lowering, group, port, server)?;
-    words.insert(1, on_one_line(include_str!("probe.sh")));
+    let mut args = request(lowering, group, port, server)?;
+    args.insert(1, on_one_line(include_str!("probe.sh")));
     let shell = ["sh", "-c", CONNECT, "sh"].map(str::to_owned);
-    Some(shell.into_iter().chain(words).map(Text::from).collect())
+    Some(shell.into_iter().chain(args).map(Text::from).collect())
 }
 
 /// A script whose commands each have one line.
@@ -187,13 +189,14 @@ pub(super) fn on_one_line(script: &str) -> String {
 }
 
 /// The groups to which a member of this one sends HTTP requests or SQL on its own host only, directly or through others.
-fn called_on_own_host<'a>(group: &'a Name, lowering: &Lowering<'a>) -> BTreeSet<&'a Name> {
+fn host_local_dependencies<'a>(group: &'a Name, lowering: &Lowering<'a>) -> BTreeSet<&'a Name> {
     let (mut found, mut callers) = (BTreeSet::new(), vec![group]);
     while let Some(caller) = callers.pop() {
         for need in lowering.needs(caller) {
             let endpoint = lowering.endpoint(&need.endpoint);
             if endpoint.is_some_and(|endpoint| ["http", "postgresql"].contains(&endpoint.protocol))
-                && let Some(Way::Beside(entrances)) = lowering.way(caller, &need.endpoint)
+                && let Some(ProxyChoice::Colocated(entrances)) =
+                    lowering.connection_path(caller, &need.endpoint)
             {
                 let groups = entrances.iter().map(|entrance| &entrance.group.name);
                 callers.extend(groups.filter(|group| found.insert(*group)));
@@ -209,7 +212,7 @@ fn script(verb: &str) -> Vec<String> {
 }
 
 /// Reports drained servers as drift. Each instance has its own, so each is asked.
-pub(super) fn comparisons(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<Comparison> {
+pub(super) fn comparisons(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<DriftCheck> {
     if draining(nginx, lowering).is_none() {
         return Vec::new();
     }
@@ -220,7 +223,7 @@ pub(super) fn comparisons(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<Compari
             "[ ! -e {SCRIPT} ] || for server in $(sh {SCRIPT} drained); do \
              printf '{name} sends no requests to %s, which is still drained\\tsh {SCRIPT} enable 0 %s\\n' \"$server\" \"$server\"; done"
         );
-        Comparison {
+        DriftCheck {
             what: Words::new(
                 format!("the upstreams of {name}"),
                 format!("{name} 的上游"),

@@ -29,7 +29,7 @@ pub(super) fn describe(nginx: &Nginx, details: &mut Details) {
             site.allows(NOBODY);
         }
         // Without its proxy, every client has the proxy's address, which the list may admit.
-        if admissions.is_empty() || admissions.iter().any(asks_for_address) {
+        if admissions.is_empty() || admissions.iter().any(restricts_address) {
             for network in nginx.access_options().networks() {
                 site.ensures(&format!("that its lists see the clients behind {network}"));
             }
@@ -53,17 +53,17 @@ pub(super) fn describe(nginx: &Nginx, details: &mut Details) {
     }
 }
 
-fn asks_for_address(admission: &Admission) -> bool {
+fn restricts_address(admission: &Admission) -> bool {
     admission.clients.from != Addresses::ANYONE || !admission.clients.but.is_empty()
 }
 
 /// The directives that Lurus does not evaluate, but whose words show that they open or restrict something.
-fn others(block: &[Statement<'_>], own: &mut Writer<'_>) {
+fn others(block: &[Statement<'_>], writer: &mut Writer<'_>) {
     for statement in block {
         if opens(statement) {
-            own.allows(&as_fact(statement));
+            writer.allows(&as_fact(statement));
         } else if restricts(statement) {
-            own.ensures(&as_fact(statement));
+            writer.ensures(&as_fact(statement));
         }
     }
 }

@@ -43,12 +43,12 @@ impl<'a> Guards<'a> {
         if let Some(file) = password {
             self.password_file = Some(file.to_owned());
         }
-        let asked = last("auth_request").map(|one| one.word(1));
-        let asked = asked.filter(|path| *path != "off");
-        if let Some(path) = asked {
+        let auth_path = last("auth_request").map(|one| one.word(1));
+        let auth_path = auth_path.filter(|path| *path != "off");
+        if let Some(path) = auth_path {
             self.auth_request = Some((path, &route.to));
         }
-        if restricts || password.is_some() || asked.is_some() {
+        if restricts || password.is_some() || auth_path.is_some() {
             self.satisfy = last("satisfy").map(|one| one.text);
         }
         self
@@ -108,7 +108,7 @@ pub(super) fn lifted(site: &Policy, route: &Route) -> Vec<String> {
             "allow all;",
         ),
         (
-            site.asks_for_password && route.login.is_none() && lacks("auth_basic"),
+            site.requires_password && route.login.is_none() && lacks("auth_basic"),
             "auth_basic off;",
         ),
         (

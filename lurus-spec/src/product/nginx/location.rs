@@ -61,7 +61,7 @@ impl<'a> Location<'a> {
     }
 
     /// Whether it can take a request of the route with this path. Of a regular expression, only a plain beginning rules that out.
-    pub(super) fn may_take(&self, route: &str) -> bool {
+    pub(super) fn may_match(&self, route: &str) -> bool {
         if !self.is_pattern() {
             return self.path.starts_with(route) || route.strip_suffix('/') == Some(self.path);
         }
@@ -116,7 +116,7 @@ pub(super) fn passed_path<'a>(nginx: &Nginx, statement: &Statement<'a>) -> Optio
 }
 
 /// Whether a block sends its requests to a server of the author's, which needs other headers than the services.
-pub(super) fn passes_elsewhere(nginx: &Nginx, block: &Statement<'_>) -> bool {
+pub(super) fn has_custom_upstream(nginx: &Nginx, block: &Statement<'_>) -> bool {
     block
         .children()
         .iter()

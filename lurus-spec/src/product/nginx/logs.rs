@@ -6,7 +6,7 @@
 use crate::component::{Check, Rule, View};
 use crate::literal::Size;
 use crate::product::nginx::Nginx;
-use crate::product::nginx::directives::Written;
+use crate::product::nginx::directives::CustomDirective;
 use crate::report::Report;
 
 pub(super) const HARMLESS: Rule = Rule {
@@ -32,26 +32,26 @@ impl Nginx {
         match (&self.access_log, self.buffers_on_disk()) {
             (Some(set), _) => set.value,
             (None, true) => Size::mib(256),
-            (None, false) => Size::of_bytes(self.room_for_bodies().bytes() / 16),
+            (None, false) => Size::of_bytes(self.body_buffer_size().bytes() / 16),
         }
     }
 }
 
 fn harmless(view: &View<'_>, report: &mut Report) {
     for (nginx, _) in view.all::<Nginx>() {
-        let most = Size::of_bytes(nginx.room_for_bodies().bytes() / 8);
+        let max = Size::of_bytes(nginx.body_buffer_size().bytes() / 8);
         if let (Some(set), false) = (&nginx.access_log, nginx.buffers_on_disk())
-            && set.value > most
+            && set.value > max
         {
             report.push(
                 HARMLESS
                     .error("the access log would take the memory for request bodies")
-                    .primary(set.origin.clone(), format!("more than {most}"))
+                    .primary(set.origin.clone(), format!("more than {max}"))
                     .help("remove `.buffer_in_memory()`, which moves both to the disk"),
             );
         }
-        for written in Written::all(nginx) {
-            for statement in written.statement.flattened() {
+        for block in CustomDirective::all(nginx) {
+            for statement in block.statement.flattened() {
                 if let [name @ ("access_log" | "error_log"), to, ..] = statement.words[..]
                     && !matches!(to, "off" | "/dev/null")
                     && !to.starts_with("syslog:")
@@ -59,7 +59,7 @@ fn harmless(view: &View<'_>, report: &mut Report) {
                     report.push(
                         HARMLESS
                             .warning(format!("this `{name}` can stop Nginx"))
-                            .primary(written.origin.clone(), "can block, or grow without a limit")
+                            .primary(block.origin.clone(), "can block, or grow without a limit")
                             .help("remove it, or send it to `syslog:server=ADDRESS`"),
                     );
                 }

@@ -7,7 +7,7 @@ use serde::Serialize;
 use crate::component::{EndpointRef, Lowering, is_since};
 use crate::literal::{Cidr, Duration, Size};
 use crate::localization::Words;
-use crate::plan::ambiguous_paths::{self, Refusal};
+use crate::plan::ambiguous_paths::{self, RejectedRequests};
 use crate::plan::{
     Body, ClientAccess, ConfigDir, ConfigFile, Content, Cost, DeniedPath, Health, KernelSetting,
     Resources, Stop, Symbol, Text, Workload, checked,
@@ -34,7 +34,7 @@ pub(super) struct Configuration {
     pub(super) bind: String,
     /// The member's own address, and the floating addresses.
     pub(super) addresses: Vec<String>,
-    pub(super) public: Public,
+    pub(super) public: PublicListeners,
     pub(super) proxies: Proxies,
     /// The certificate and key of the first name, for proxies that ask for no name.
     pub(super) default_certificate: String,
@@ -73,13 +73,13 @@ pub(super) struct Configuration {
     /// Addresses that may read the statistics.
     pub(super) scrapers: Vec<String>,
     pub(super) upstreams: Vec<Upstream>,
-    pub(super) choices: Vec<Choice>,
+    pub(super) choices: Vec<UpstreamMap>,
     pub(super) hosts: Vec<Host>,
 }
 
 /// Further `listen` lines for the public address, each with the line break before it. Empty on hosts without one.
 #[derive(Debug, Default, Serialize)]
-pub(super) struct Public {
+pub(super) struct PublicListeners {
     default_http: String,
     default_https: String,
     http: String,
@@ -110,18 +110,18 @@ pub(super) struct Server {
 
 /// The choice of an upstream for an endpoint that forwards requests to several services.
 #[derive(Debug, Default, Serialize)]
-pub(super) struct Choice {
+pub(super) struct UpstreamMap {
     /// The upstream for all other paths.
     pub(super) endpoint: String,
     /// The variable that holds the chosen upstream.
     pub(super) variable: String,
     /// Paths and their upstreams, the longest path first.
-    pub(super) paths: Vec<Chosen>,
+    pub(super) paths: Vec<UpstreamMapEntry>,
 }
 
 /// The upstream for paths that begin with a pattern.
 #[derive(Debug, Default, Serialize)]
-pub(super) struct Chosen {
+pub(super) struct UpstreamMapEntry {
     pub(super) pattern: String,
     pub(super) upstream: String,
 }
@@ -135,7 +135,7 @@ pub(super) struct Host {
     pub(super) routes: Vec<Location>,
     /// Regular expressions for the paths that it refuses.
     pub(super) denied: Vec<String>,
-    pub(super) misspelled: Vec<Refusal>,
+    pub(super) misspelled: Vec<RejectedRequests>,
     /// Whether some paths have no `location`, so that Nginx would look for a file.
     pub(super) has_unrouted_paths: bool,
     /// The user of basic authentication. Empty if it asks for none.
@@ -173,7 +173,7 @@ const RELOAD_CONFIGURATION: &str = "sh /etc/nginx/nginx.sh reload";
 /// The command that loads changed certificates.
 const RELOAD: &str = "nginx -s reload";
 /// The first release with `keepalive_min_timeout` and `ssl_certificate_cache`.
-const KEEPS_CONNECTIONS: [u64; 3] = [1, 27, 4];
+const KEEPALIVE_MIN_TIMEOUT_SINCE: [u64; 3] = [1, 27, 4];
 /// The user of the program in the image, which is not root.
 const USER: &str = "101:101";
 /// Only root may listen on ports below this one, unless a kernel setting allows it.
@@ -240,7 +240,7 @@ pub(super) fn lower(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<Workload> {
             needed: drain,
         },
         scratch: vec![checked("/tmp")],
-        scratch_size: Some(nginx.room_for_bodies()),
+        scratch_size: Some(nginx.body_buffer_size()),
         kernel: kernel(nginx, lowering),
         published: vec![HTTP.into(), HTTPS.into()],
         ..lowering.workload(
@@ -352,7 +352,7 @@ fn configuration(nginx: &Nginx, lowering: &Lowering<'_>) -> Configuration {
     generated.extend(headers::untrusted(nginx, &proxies, "proxy"));
     generated.push(format!(
         "limit_conn clients {};",
-        nginx.most_client_requests()
+        nginx.max_client_requests()
     ));
     let http = Block::default().inner(nginx, &generated, &nginx.directives, &[]);
     let choices = destinations(nginx.routes()).into_keys();
@@ -399,7 +399,7 @@ fn configuration(nginx: &Nginx, lowering: &Lowering<'_>) -> Configuration {
             .any(|host| !host.value.headers.is_empty() || host.value.maintenance.is_some()),
         directives: http.lines,
         choices: choices.collect(),
-        keeps_connections: is_since(&lowering.image(&nginx.meta), &KEEPS_CONNECTIONS),
+        keeps_connections: is_since(&lowering.image(&nginx.meta), &KEEPALIVE_MIN_TIMEOUT_SINCE),
         drain: time(nginx.drain_or_default().value),
         max_body: size(nginx.largest_body().0),
         tries: nginx.tries_or_default().value,
@@ -411,16 +411,16 @@ fn configuration(nginx: &Nginx, lowering: &Lowering<'_>) -> Configuration {
 
 /// Nginx refuses a directive that the author has in the same block.
 fn keepalive(nginx: &Nginx) -> Vec<&'static str> {
-    let own = parsed::statements(&nginx.directives);
+    let statements = parsed::statements(&nginx.directives);
     let grpc = nginx.routes().any(Route::is_grpc);
     let mut names = vec!["proxy_socket_keepalive"];
     names.extend(grpc.then_some("grpc_socket_keepalive"));
-    names.retain(|name| own.iter().all(|statement| statement.name() != *name));
+    names.retain(|name| statements.iter().all(|statement| statement.name() != *name));
     names
 }
 
 fn defaults(nginx: &Nginx) -> Vec<&'static str> {
-    let own = parsed::statements(&nginx.directives);
+    let statements = parsed::statements(&nginx.directives);
     let mut lines = vec![
         // Nginx's own key has the upstream's name, which sites share.
         "proxy_cache_key $scheme$host$host_port$request_uri;",
@@ -428,7 +428,8 @@ fn defaults(nginx: &Nginx) -> Vec<&'static str> {
         "proxy_headers_hash_max_size 4096;",
     ];
     lines.retain(|line| {
-        own.iter()
+        statements
+            .iter()
             .all(|one| line.split(' ').next() != Some(one.name()))
     });
     lines
@@ -447,7 +448,9 @@ fn upstreams(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<Upstream> {
         let first = lowering
             .endpoint(endpoint)
             .and_then(|found| found.hands_on.first());
-        let only = first.filter(|_| behind.is_empty()).map(|way| &way.to);
+        let only = first
+            .filter(|_| behind.is_empty())
+            .map(|onward_route| &onward_route.to);
         let mut parts = vec![(upstream(endpoint), sticky, only)];
         for service in behind {
             parts.push((
@@ -501,9 +504,9 @@ fn scrapers(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<String> {
     sources.iter().map(ToString::to_string).collect()
 }
 
-fn public(nginx: &Nginx, lowering: &Lowering<'_>) -> Public {
+fn public(nginx: &Nginx, lowering: &Lowering<'_>) -> PublicListeners {
     if !lowering.has_public(&nginx.meta) {
-        return Public::default();
+        return PublicListeners::default();
     }
     let http = nginx.http_port_or_default().value;
     let https = nginx.https_port_or_default().value;
@@ -514,7 +517,7 @@ fn public(nginx: &Nginx, lowering: &Lowering<'_>) -> Public {
         true => " default_server proxy_protocol",
         false => " default_server",
     };
-    Public {
+    PublicListeners {
         default_http: listen(http, default),
         default_https: listen(https, &format!(" ssl{default}")),
         http: listen(http, ""),
@@ -529,22 +532,29 @@ fn servers(
 ) -> Vec<Server> {
     let members = lowering.entry(endpoint).into_iter();
     let mut members = members.flat_map(|(group, _)| lowering.members(group));
-    let servers = lowering.lasting(endpoint).into_iter().map(|address| {
-        let comment = members
-            .next()
-            .map(|member| format!(" # {}", names(member.name.as_str())));
-        Server {
-            address,
-            comment: comment.unwrap_or_default(),
-        }
-    });
+    let servers = lowering
+        .stable_addresses(endpoint)
+        .into_iter()
+        .map(|address| {
+            let comment = members
+                .next()
+                .map(|member| format!(" # {}", names(member.name.as_str())));
+            Server {
+                address,
+                comment: comment.unwrap_or_default(),
+            }
+        });
     servers.collect()
 }
 
 /// The services to which an endpoint forwards requests. Empty if it forwards all of them to one service.
 fn behind<'a>(endpoint: &EndpointRef, lowering: &Lowering<'a>) -> BTreeSet<&'a EndpointRef> {
-    let ways = lowering.endpoint(endpoint).map(|found| &found.hands_on);
-    let services: BTreeSet<&EndpointRef> = ways.into_iter().flatten().map(|way| &way.to).collect();
+    let onward_routes = lowering.endpoint(endpoint).map(|found| &found.hands_on);
+    let services: BTreeSet<&EndpointRef> = onward_routes
+        .into_iter()
+        .flatten()
+        .map(|onward_route| &onward_route.to)
+        .collect();
     match services.len() {
         1 => BTreeSet::new(),
         _ => services,
@@ -552,33 +562,37 @@ fn behind<'a>(endpoint: &EndpointRef, lowering: &Lowering<'a>) -> BTreeSet<&'a E
 }
 
 /// How the upstream of an endpoint is chosen for a request. `None` if the endpoint has only one.
-fn choice(endpoint: &EndpointRef, lowering: &Lowering<'_>) -> Option<Choice> {
+fn choice(endpoint: &EndpointRef, lowering: &Lowering<'_>) -> Option<UpstreamMap> {
     if behind(endpoint, lowering).is_empty() {
         return None;
     }
-    let mut ways: Vec<_> = lowering.endpoint(endpoint)?.hands_on.iter().collect();
-    ways.sort_by_key(|way| std::cmp::Reverse(way.path.len()));
+    let mut onward_routes: Vec<_> = lowering.endpoint(endpoint)?.hands_on.iter().collect();
+    onward_routes.sort_by_key(|onward_route| std::cmp::Reverse(onward_route.path.len()));
     let pattern = |path: &str| {
         let bare = path.strip_suffix('/').filter(|bare| !bare.is_empty());
-        let pattern = match bare.filter(|bare| ways.iter().all(|way| way.path != *bare)) {
+        let pattern = match bare.filter(|bare| {
+            onward_routes
+                .iter()
+                .all(|onward_route| onward_route.path != *bare)
+        }) {
             Some(bare) => format!("{bare}(?:/|$)"),
             None => path.to_owned(),
         };
         // The dot is the only character of a path with a special meaning in a regular expression.
         pattern.replace('.', r"\.")
     };
-    let chosen = ways.iter().map(|way| Chosen {
-        pattern: pattern(&way.path),
-        upstream: upstream_of(endpoint, &way.to),
+    let chosen = onward_routes.iter().map(|onward_route| UpstreamMapEntry {
+        pattern: pattern(&onward_route.path),
+        upstream: upstream_of(endpoint, &onward_route.to),
     });
-    Some(Choice {
+    Some(UpstreamMap {
         endpoint: upstream(endpoint),
         variable: variable(endpoint),
         paths: chosen.collect(),
     })
 }
 
-/// The variable of a [`Choice`]. No built-in variable of Nginx begins with `to_`.
+/// The variable of a [`UpstreamMap`]. No built-in variable of Nginx begins with `to_`.
 fn variable(endpoint: &EndpointRef) -> String {
     let endpoint = format!("to_{}_{}", endpoint.component, endpoint.endpoint);
     endpoint.replace('-', "_")
@@ -628,7 +642,7 @@ fn virtual_host(nginx: &Nginx, host: &VirtualHost, http: &Block, lowering: &Lowe
             Some(choice) => format!("${}", choice.variable),
             None => upstream(&route.to),
         },
-        timeout: time(nginx.patience(route).value),
+        timeout: time(nginx.idle_timeout(route).value),
         streaming: route.streaming,
         unbuffered: route.unbuffered,
         grpc: route.is_grpc(),
@@ -636,13 +650,13 @@ fn virtual_host(nginx: &Nginx, host: &VirtualHost, http: &Block, lowering: &Lowe
     };
     let locations = |route: &Route| {
         let Some(pattern) = &route.pattern else {
-            let own = routes.get(route);
-            let lines = directives(route, &own.generated, &own.policy);
+            let prefix = routes.get(route);
+            let lines = directives(route, &prefix.generated, &prefix.policy);
             return vec![location(route, route.path.to_string(), lines)];
         };
         let matched = host.prefix_routes().filter(|other| {
             let mut beginnings = pattern.beginnings.iter();
-            beginnings.any(|own| other.path.as_str().starts_with(own))
+            beginnings.any(|prefix| other.path.as_str().starts_with(prefix))
         });
         let restored = Vec::from_iter(matched.filter_map(&bare));
         let blocks = patterns::blocks(nginx, &routes, route, pattern, |overlap| {

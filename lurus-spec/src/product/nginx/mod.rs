@@ -37,13 +37,13 @@ use std::collections::BTreeMap;
 use crate::component::{
     self, ChangedDefault, Cluster, Component, Declaration, Edge, EdgeOptions, Endpoint,
     EndpointRef, Group, Http, Lowering, Need, Reach, SecretDeclaration, ServedName, Survival,
-    place, place_beside,
+    place, place_sidecars,
 };
 use crate::literal::{DomainName, Duration, Input, IpNetwork, Port, Size, Url};
 use crate::localization::Words;
 use crate::model::{Certificate, Described, Meta, Refused, Setting};
 use crate::plan::{
-    ClientAccess, Comparison, Details, Ingress, PlatformService, Procedure, Workload,
+    ClientAccess, Details, DriftCheck, Ingress, PlatformService, Procedure, Workload,
 };
 use crate::product::common::http::balancer::{self, HEALTHY};
 use crate::product::common::http::edge::AccessOptions;
@@ -251,7 +251,7 @@ const STATUS: &str = "status";
 const METRICS: &str = "metrics";
 
 /// The highest limit for one address that Nginx accepts.
-const MOST_CLIENT_REQUESTS: u32 = 65_535;
+const MAX_CLIENT_REQUESTS: u32 = 65_535;
 
 /// Memory limit of an exporter, which stores no data.
 const EXPORTER_MEMORY: Size = Size::mib(64);
@@ -439,7 +439,7 @@ impl Nginx {
         hosts
             .filter_map(|host| {
                 let routes = host.value.routes.iter();
-                let routes = routes.map(|route| route.handed_on(self.patience(route)));
+                let routes = routes.map(|route| route.forwarded(self.idle_timeout(route)));
                 Some(ServedName {
                     name: host.value.name.clone(),
                     certificate: self.certificate_for(&host.value)?.name.clone(),
@@ -456,12 +456,12 @@ impl Nginx {
         self.max_body_or_default().into_parts()
     }
 
-    fn patience(&self, route: &Route) -> Setting<Duration> {
-        route.patience(self.timeout.as_ref(), self.timeout_or_default().value)
+    fn idle_timeout(&self, route: &Route) -> Setting<Duration> {
+        route.idle_timeout(self.timeout.as_ref(), self.timeout_or_default().value)
     }
 
-    fn most_client_requests(&self) -> u32 {
-        let share = (self.connections_or_default().value / 8).clamp(1, MOST_CLIENT_REQUESTS);
+    fn max_client_requests(&self) -> u32 {
+        let share = (self.connections_or_default().value / 8).clamp(1, MAX_CLIENT_REQUESTS);
         self.client_requests.as_ref().map_or(share, |set| set.value)
     }
 }
@@ -535,7 +535,7 @@ impl Component for Nginx {
             let origin = &meta.name.origin;
             let port = [(METRICS.into(), Port::constant(9113), origin.clone())];
             let hosts = meta.hosts().iter().copied();
-            let members = place_beside(meta, site, &exporter, hosts, EXPORTER_MEMORY, &port);
+            let members = place_sidecars(meta, site, &exporter, hosts, EXPORTER_MEMORY, &port);
             declaration.groups.push(Group {
                 image: Some("nginx-exporter"),
                 ..Group::new(exporter.clone(), members)
@@ -546,7 +546,7 @@ impl Component for Nginx {
                 origin: origin.clone(),
             });
             declaration.metrics = vec![monitoring::metrics(name, &exporter)];
-            declaration.rule_groups = vec![monitoring::rules(name, site.hosts_told)];
+            declaration.rule_groups = vec![monitoring::rules(name, site.exports_host_metrics)];
             declaration.dashboards = vec![monitoring::dashboard(name)];
         }
         acme::declare(self, site, &mut declaration);
@@ -596,7 +596,7 @@ impl Component for Nginx {
         operations::operations(self, lowering)
     }
 
-    fn comparisons(&self, lowering: &Lowering<'_>) -> Vec<Comparison> {
+    fn comparisons(&self, lowering: &Lowering<'_>) -> Vec<DriftCheck> {
         draining::comparisons(self, lowering)
     }
 

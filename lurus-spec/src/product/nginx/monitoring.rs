@@ -7,7 +7,7 @@ use crate::product::nginx::METRICS;
 /// The metrics of Nginx, from an exporter beside each instance.
 pub(super) fn metrics(job: &Name, exporter: &Name) -> Metrics {
     Metrics {
-        beside: Some(job.clone()),
+        sidecar_of: Some(job.clone()),
         ..Metrics::new(
             job,
             exporter,

@@ -42,8 +42,8 @@ pub(super) fn operations(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<Procedur
         "key": Content::KEY,
         "cluster": lowering.site.folder,
         "drain": nginx.drain_or_default().value.to_string(),
-        "most_requests": nginx.most_client_requests(),
-        "room": nginx.room_for_bodies().to_string(),
+        "most_requests": nginx.max_client_requests(),
+        "room": nginx.body_buffer_size().to_string(),
         "on_disk": nginx.buffers_on_disk(),
     });
     runbook(

@@ -13,7 +13,7 @@ pub(super) fn statements(directives: &[Setting<NginxDirective>]) -> Vec<Statemen
 }
 
 /// The statements at any depth that apply to a route.
-pub(super) fn around<'a>(
+pub(super) fn applicable_statements<'a>(
     nginx: &'a Nginx,
     host: &'a VirtualHost,
     route: &'a Route,

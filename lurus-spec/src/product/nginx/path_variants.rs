@@ -1,11 +1,11 @@
 //! The paths of a virtual host whose other spellings Nginx refuses.
 
 use crate::plan::DeniedPath;
-use crate::plan::ambiguous_paths::{Refusal, Spellings};
+use crate::plan::ambiguous_paths::{AmbiguousPaths, RejectedRequests};
 use crate::product::nginx::routes::Routes;
 
-pub(super) fn refusals(routes: &Routes<'_>, denied: &[DeniedPath]) -> Vec<Refusal> {
-    let mut spellings = Spellings::of(routes.all.iter().map(|one| one.route.path.as_str()));
+pub(super) fn refusals(routes: &Routes<'_>, denied: &[DeniedPath]) -> Vec<RejectedRequests> {
+    let mut spellings = AmbiguousPaths::of(routes.all.iter().map(|one| one.route.path.as_str()));
     for path in denied {
         spellings.deny(path);
     }

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use super::location::Location;
 use super::parsed::statements;
 use super::policy::{as_fact, restricts};
-use super::routes::{GUARDS, Guarded, Overlap, Routes, overlaps};
+use super::routes::{GUARDS, GuardedRoute, Overlap, Routes, overlaps};
 use super::{Nginx, Route, VirtualHost};
 use crate::component::{Check, PathPattern, Rule, View};
 use crate::product::common::http::nginx_syntax::Statement;
@@ -56,7 +56,10 @@ pub(super) fn blocks(
 }
 
 /// The author's statements in and around a virtual host, at any depth.
-fn written<'a>(nginx: &'a Nginx, host: &'a VirtualHost) -> impl Iterator<Item = Statement<'a>> {
+fn custom_statements<'a>(
+    nginx: &'a Nginx,
+    host: &'a VirtualHost,
+) -> impl Iterator<Item = Statement<'a>> {
     let of_routes = host.routes.iter().map(|route| &route.directives);
     let blocks = [&nginx.directives, &host.directives]
         .into_iter()
@@ -68,7 +71,7 @@ fn written<'a>(nginx: &'a Nginx, host: &'a VirtualHost) -> impl Iterator<Item = 
 
 /// The paths that `auth_request` asks.
 fn subrequests<'a>(nginx: &'a Nginx, host: &'a VirtualHost) -> BTreeSet<&'a str> {
-    let asking = written(nginx, host).filter(|one| one.name() == "auth_request");
+    let asking = custom_statements(nginx, host).filter(|one| one.name() == "auth_request");
     asking
         .map(|one| one.word(1))
         .filter(|path| *path != "off")
@@ -123,14 +126,15 @@ fn restrictions(
     route: &Route,
     overlaps: &[Overlap<'_, '_>],
 ) -> Option<Diagnostic> {
-    let own = conditions(route);
+    let route_conditions = conditions(route);
     let mut expected = BTreeSet::new();
     for from in overlaps.iter().filter_map(|one| one.from) {
         let is_opened = route.public || route.to == from.route.to;
-        let around = |it: &&Guarded<'_>| it.parent.filter(|_| !is_opened).map(|at| &routes.all[at]);
+        let around =
+            |it: &&GuardedRoute<'_>| it.parent.filter(|_| !is_opened).map(|at| &routes.all[at]);
         for shorter in std::iter::successors(Some(from), around) {
-            let theirs = conditions(shorter.route);
-            if let Some(missing) = theirs.difference(&own).next() {
+            let other_conditions = conditions(shorter.route);
+            if let Some(missing) = other_conditions.difference(&route_conditions).next() {
                 let path = &shorter.route.path;
                 let finding = GUARDED
                     .error(format!(
@@ -145,14 +149,14 @@ fn restrictions(
                     finding.help("give it the same `.directive(…)`, or begin it with another path"),
                 );
             }
-            expected.extend(theirs);
+            expected.extend(other_conditions);
         }
     }
     let has_guard = route.login.is_some()
         || statements(&route.directives)
             .iter()
             .any(|one| GUARDS.contains(&one.name()))
-        || !own.is_subset(&expected);
+        || !route_conditions.is_subset(&expected);
     has_guard.then(|| {
         let prefix = match route.path.as_str() {
             "/" => {
@@ -191,7 +195,7 @@ fn futile_opening(route: &Route, overlaps: &[Overlap<'_, '_>]) -> Option<Diagnos
 fn bypassed_location(nginx: &Nginx, routes: &Routes<'_>, route: &Route) -> Option<Diagnostic> {
     let pattern = route.pattern.as_ref()?;
     let outermost = statements(&routes.host.directives);
-    let path = written(nginx, routes.host).find_map(|statement| {
+    let path = custom_statements(nginx, routes.host).find_map(|statement| {
         let location = Location::any(&statement)?;
         let is_outermost = outermost
             .iter()
@@ -204,8 +208,9 @@ fn bypassed_location(nginx: &Nginx, routes: &Routes<'_>, route: &Route) -> Optio
             is_outermost
                 && paths.any(|path| beginning.starts_with(path) && path.len() > location.path.len())
         };
-        let may_take = pattern.beginnings.iter().any(|own| {
-            location.path.starts_with(own) || own.starts_with(location.path) && !is_routed(own)
+        let may_take = pattern.beginnings.iter().any(|prefix| {
+            location.path.starts_with(prefix)
+                || prefix.starts_with(location.path) && !is_routed(prefix)
         });
         (loses && is_closed && may_take).then_some(location.path)
     })?;

@@ -18,7 +18,7 @@ pub(super) const USERS: &str = "/tmp/users/";
 pub(super) struct Policy {
     /// Whether each entry allows, and whom. The first one that matches a client decides.
     pub(super) list: Vec<(bool, Addresses)>,
-    pub(super) asks_for_password: bool,
+    pub(super) requires_password: bool,
     pub(super) password_file: Option<String>,
     pub(super) auth_request: Option<String>,
     pub(super) satisfies_any: bool,
@@ -48,19 +48,23 @@ impl Policy {
     }
 
     /// A block inside this one. It inherits each rule that it does not have, and the list only as a whole.
-    pub(super) fn inner(&self, login: Option<&Setting<LoginName>>, own: &[Statement<'_>]) -> Self {
+    pub(super) fn inner(
+        &self,
+        login: Option<&Setting<LoginName>>,
+        statements: &[Statement<'_>],
+    ) -> Self {
         let mut inner = self.clone();
         if let Some(user) = login {
-            inner.asks_for_password = true;
+            inner.requires_password = true;
             inner.password_file = Some(format!("{USERS}{}", user.value));
         }
-        let list = list(own);
+        let list = list(statements);
         if !list.is_empty() {
             inner.list = list;
         }
-        for statement in own {
+        for statement in statements {
             match statement.words[..] {
-                ["auth_basic", realm] => inner.asks_for_password = realm != "off",
+                ["auth_basic", realm] => inner.requires_password = realm != "off",
                 ["auth_basic_user_file", file] => inner.password_file = Some(file.to_owned()),
                 ["auth_request", to] => inner.auth_request = (to != "off").then(|| to.to_owned()),
                 ["satisfy", how] => inner.satisfies_any = how == "any",
@@ -73,7 +77,7 @@ impl Policy {
     /// The file of the password for which it asks. Without a file, Nginx asks for none.
     pub(super) fn password(&self) -> Option<&str> {
         let file = self.password_file.as_deref();
-        file.filter(|_| self.asks_for_password)
+        file.filter(|_| self.requires_password)
     }
 
     /// The password and the subrequest.
@@ -187,7 +191,7 @@ pub(in crate::product) struct RouteAccess {
     /// Whether it has just the rules of its virtual host.
     pub(in crate::product) is_site_wide: bool,
     /// Whether the route itself says who gets in.
-    pub(in crate::product) is_stated: bool,
+    pub(in crate::product) is_explicit: bool,
 }
 
 impl RouteAccess {
@@ -197,7 +201,7 @@ impl RouteAccess {
             policy: Policy::default(),
             taken_from: String::new(),
             is_site_wide: true,
-            is_stated: is_public,
+            is_explicit: is_public,
         }
     }
 

@@ -12,14 +12,14 @@ use crate::product::nginx::policy::{Policy, RouteAccess, is_closed, list};
 use crate::product::nginx::{Nginx, Route, VirtualHost, bare_path, headers};
 
 /// A route with its rules.
-pub(super) struct Guarded<'a> {
+pub(super) struct GuardedRoute<'a> {
     pub(super) route: &'a Route,
     pub(super) policy: Policy,
     /// Whether the list that its own would replace refuses the clients that it does not name.
     pub(super) is_in_closed_list: bool,
     /// The statements by which it differs from its site, beside its own: what it inherits, or what `.public()` lifts.
     pub(super) generated: Vec<String>,
-    handed_down: Guards<'a>,
+    inherited: Guards<'a>,
     /// The index of the route that would get its requests without it.
     pub(super) parent: Option<usize>,
 }
@@ -28,7 +28,7 @@ pub(super) struct Guarded<'a> {
 pub(super) struct Routes<'a> {
     pub(super) host: &'a VirtualHost,
     pub(super) site: Policy,
-    pub(super) all: Vec<Guarded<'a>>,
+    pub(super) all: Vec<GuardedRoute<'a>>,
 }
 
 impl<'a> Routes<'a> {
@@ -36,7 +36,7 @@ impl<'a> Routes<'a> {
         let site = Policy::of_site(nginx, host);
         let mut routes = Vec::from_iter(host.prefix_routes());
         routes.sort_by_key(|route| &route.path);
-        let mut all: Vec<Guarded<'a>> = Vec::new();
+        let mut all: Vec<GuardedRoute<'a>> = Vec::new();
         for route in routes {
             let mut earlier = std::iter::successors(all.len().checked_sub(1), |at| all[*at].parent);
             let parent = earlier.find(|at| {
@@ -45,7 +45,7 @@ impl<'a> Routes<'a> {
                     .as_str()
                     .starts_with(all[*at].route.path.as_str())
             });
-            let inherited = parent.map(|at| all[at].handed_down.clone());
+            let inherited = parent.map(|at| all[at].inherited.clone());
             let inherited = inherited.unwrap_or_default();
             let generated = match route.public {
                 true => guards::lifted(&site, route),
@@ -53,9 +53,9 @@ impl<'a> Routes<'a> {
             };
             let policy = site.of_route(route, &generated);
             let is_in_closed_list = inherited.has_closed_list || is_closed(&site.list);
-            all.push(Guarded {
+            all.push(GuardedRoute {
                 route,
-                handed_down: inherited.with(route, &policy, is_in_closed_list),
+                inherited: inherited.with(route, &policy, is_in_closed_list),
                 policy,
                 is_in_closed_list,
                 generated,
@@ -65,7 +65,7 @@ impl<'a> Routes<'a> {
         Self { host, site, all }
     }
 
-    pub(super) fn parent(&self, one: &Guarded<'a>) -> Option<&Guarded<'a>> {
+    pub(super) fn parent(&self, one: &GuardedRoute<'a>) -> Option<&GuardedRoute<'a>> {
         one.parent.map(|at| &self.all[at])
     }
 
@@ -79,8 +79,8 @@ impl<'a> Routes<'a> {
     }
 
     /// The guards that a route hands down to another, and the rules that follow from them.
-    pub(super) fn below(&self, shorter: &Guarded<'_>, route: &Route) -> (Vec<String>, Policy) {
-        let guards = shorter.handed_down.for_route(self.host, route);
+    pub(super) fn below(&self, shorter: &GuardedRoute<'_>, route: &Route) -> (Vec<String>, Policy) {
+        let guards = shorter.inherited.for_route(self.host, route);
         let policy = Policy {
             conditions: shorter.policy.conditions.clone(),
             ..self.site.after(&guards)
@@ -89,19 +89,19 @@ impl<'a> Routes<'a> {
     }
 
     /// A route by prefix of its virtual host.
-    pub(super) fn get(&self, route: &Route) -> &Guarded<'a> {
+    pub(super) fn get(&self, route: &Route) -> &GuardedRoute<'a> {
         &self.all[self.all.partition_point(|one| one.route.path < route.path)]
     }
 
     /// Whether a route admits fewer clients because of what it inherits from a shorter one.
-    pub(super) fn is_closed_by_inheritance(&self, one: &Guarded<'a>) -> bool {
+    pub(super) fn is_closed_by_inheritance(&self, one: &GuardedRoute<'a>) -> bool {
         let alone = self.site.of_route(one.route, &[]);
         !one.route.public && !one.policy.admits_all_of(&alone)
     }
 
     /// In the order of the description. A regular expression has one for each route whose requests it may take.
     pub(super) fn access(&self) -> Vec<Vec<RouteAccess>> {
-        let is_stated = |route: &Route| {
+        let is_explicit = |route: &Route| {
             let own = statements(&route.directives);
             let names = ["auth_basic", "auth_request"];
             route.public
@@ -109,21 +109,26 @@ impl<'a> Routes<'a> {
                 || is_closed(&list(&own))
                 || own.iter().any(|one| names.contains(&one.name()))
         };
-        let access = |policy: Policy, taken_from: &str, is_stated| RouteAccess {
+        let access = |policy: Policy, taken_from: &str, is_explicit| RouteAccess {
             is_site_wide: policy == self.site,
-            is_stated,
+            is_explicit,
             taken_from: taken_from.to_owned(),
             policy,
         };
         let each = self.host.routes.iter().map(|route| {
             if route.is_prefix() {
-                return vec![access(self.get(route).policy.clone(), "", is_stated(route))];
+                return vec![access(
+                    self.get(route).policy.clone(),
+                    "",
+                    is_explicit(route),
+                )];
             }
             let overlaps = overlaps(self, route).into_iter();
             let each = overlaps.map(|one| {
-                let is_stated = route.public || one.from.is_some_and(|from| is_stated(from.route));
+                let is_explicit =
+                    route.public || one.from.is_some_and(|from| is_explicit(from.route));
                 let prefix = one.prefix();
-                access(one.policy, prefix, is_stated)
+                access(one.policy, prefix, is_explicit)
             });
             each.collect()
         });
@@ -177,7 +182,7 @@ impl<'a> Routes<'a> {
             }
         }
         for route in &self.host.routes {
-            all.extend(self.beside_prefixes(route));
+            all.extend(self.outside_prefixes(route));
         }
         Self::add_locations(&self.site, &statements(&self.host.directives), &mut all);
         for one in &self.all {
@@ -187,7 +192,7 @@ impl<'a> Routes<'a> {
     }
 
     /// Who may request the paths that only a regular expression has a route for. It stands for all paths with its beginning.
-    fn beside_prefixes(&self, route: &Route) -> Vec<Admission> {
+    fn outside_prefixes(&self, route: &Route) -> Vec<Admission> {
         let overlaps = overlaps(self, route);
         if overlaps.iter().all(|one| one.from.is_some()) {
             return Vec::new();
@@ -242,7 +247,7 @@ pub(super) const GUARDS: [&str; 6] = [
 /// The requests that a regular expression may take from one route by prefix.
 pub(super) struct Overlap<'r, 'a> {
     /// `None` for the paths that have no such route.
-    pub(super) from: Option<&'r Guarded<'a>>,
+    pub(super) from: Option<&'r GuardedRoute<'a>>,
     /// The statements by which they differ from their site.
     pub(super) guards: Vec<String>,
     pub(super) policy: Policy,
@@ -282,7 +287,7 @@ pub(super) fn overlaps<'r, 'a>(routes: &'r Routes<'a>, route: &Route) -> Vec<Ove
 }
 
 /// The guards and rate limits of a route by prefix. If that opens its paths, it does so for its own service only.
-fn inherited(routes: &Routes<'_>, from: &Guarded<'_>, route: &Route) -> (Vec<String>, Policy) {
+fn inherited(routes: &Routes<'_>, from: &GuardedRoute<'_>, route: &Route) -> (Vec<String>, Policy) {
     let (theirs, own) = (
         statements(&from.route.directives),
         statements(&route.directives),

@@ -2,7 +2,7 @@
 
 use crate::component::Lowering;
 use crate::plan::{Body, ClientProbe, ConfigFile, Cost, KernelSetting, Text, Workload, checked};
-use crate::product::common::http::balancer::{destinations, leaves_host, retransmissions};
+use crate::product::common::http::balancer::{crosses_hosts, destinations, retransmissions};
 use crate::product::nginx::access::Proxies;
 use crate::product::nginx::parsed;
 use crate::product::nginx::policy::{Policy, USERS};
@@ -14,7 +14,7 @@ pub(super) fn describe(nginx: &Nginx, lowering: &Lowering<'_>, edge: &mut Worklo
     edge.status = Some(draining::summary());
     edge.internal.access_log = Some(nginx.access_log_path());
     let mut endpoints = destinations(nginx.routes()).into_keys();
-    if endpoints.any(|to| leaves_host(lowering, &nginx.meta.name.value, to)) {
+    if endpoints.any(|to| crosses_hosts(lowering, &nginx.meta.name.value, to)) {
         edge.internal.host_kernel = Vec::from(keepalive_timers());
         edge.internal.host_kernel.push(retransmissions());
     }
@@ -23,8 +23,8 @@ pub(super) fn describe(nginx: &Nginx, lowering: &Lowering<'_>, edge: &mut Worklo
         edge.container.disk_scratch = Some(checked(ON_DISK));
     }
     // Behind round-robin DNS, a new container refuses requests.
-    let former = Body::Lines(crate::migrations::NGINX_SCRIPT.into());
-    edge.internal.former_files = vec![ConfigFile::new("nginx.sh", former, Cost::Restart)];
+    let previous = Body::Lines(crate::migrations::NGINX_SCRIPT.into());
+    edge.internal.legacy_files = vec![ConfigFile::new("nginx.sh", previous, Cost::Restart)];
     edge.needs_proxy_protocol = nginx.access_options().access().proxy_protocol;
     let sites = nginx.virtual_hosts.iter();
     edge.sites = sites
@@ -104,7 +104,7 @@ fn probed<'a>(
     let Some((path, group)) = ready else {
         return Some((root, BELOW_500));
     };
-    let around = parsed::around(nginx, host, route);
+    let around = parsed::applicable_statements(nginx, host, route);
     let checked_name = lowering.probe_headers(group).remove("Host");
     let statuses = if around.iter().any(|one| INTERFERING.contains(&one.name())) {
         BELOW_500
@@ -147,7 +147,7 @@ pub(super) fn probes(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<ClientProbe>
                 .flatten()
                 .map(|ip| (*ip, format!(" through {ip}")));
             for (address, through) in [(member.address, String::new())].into_iter().chain(through) {
-                let words = [
+                let args = [
                     "sh",
                     "-c",
                     &request,
@@ -160,11 +160,11 @@ pub(super) fn probes(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<ClientProbe>
                 ];
                 probes.push(ClientProbe {
                     component: name.clone(),
-                    what: format!("a request to {}{through}", host.name),
+                    description: format!("a request to {}{through}", host.name),
                     member: member.clone(),
                     // The container has the password.
                     is_on_host: user.is_empty(),
-                    command: words
+                    command: args
                         .into_iter()
                         .chain(preamble)
                         .map(Text::literal)

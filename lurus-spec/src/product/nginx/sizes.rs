@@ -5,9 +5,9 @@ use std::borrow::Cow;
 use crate::component::{ChangedDefault, Site};
 use crate::literal::Size;
 use crate::model::Setting;
-use crate::plan::Derived;
+use crate::plan::DerivedValue;
 use crate::product::common::http::nginx_syntax::Statement;
-use crate::product::common::sizing::Smallest;
+use crate::product::common::sizing::MinHostSize;
 use crate::product::nginx::{Nginx, NginxDirective, Route};
 
 /// Each reload starts a new set of workers, beside those that still have streams. More than these rarely serve more, and multiply that memory.
@@ -38,9 +38,9 @@ impl Nginx {
     }
 
     pub(super) fn worker_count(&self, site: &Site<'_>) -> u32 {
-        let cores = Smallest::of(&self.meta, site).map_or(1, |hosts| hosts.cores);
-        let written = self.workers.as_ref();
-        written.map_or(cores.min(USUAL_WORKERS), |set| set.value)
+        let cores = MinHostSize::of(&self.meta, site).map_or(1, |hosts| hosts.cores);
+        let configured = self.workers.as_ref();
+        configured.map_or(cores.min(USUAL_WORKERS), |set| set.value)
     }
 
     /// The folder for buffered bodies and the access log.
@@ -81,7 +81,7 @@ impl Nginx {
     }
 
     /// How much of the memory limit buffered bodies may use. Without this separate bound, a few large ones could get the instance killed.
-    pub(super) fn room_for_bodies(&self) -> Size {
+    pub(super) fn body_buffer_size(&self) -> Size {
         let (memory, workers) = (self.instance_memory(), self.memory_for_workers());
         match memory.bytes() / 2 < workers.bytes() && workers == FOR_WORKERS {
             true => Size::of_bytes(memory.bytes() / 2),
@@ -92,12 +92,12 @@ impl Nginx {
     /// Whether ordinary routes receive a whole request before they pass it on. In too little memory, large uploads would fail instead.
     pub(super) fn buffers_requests(&self) -> bool {
         let largest = self.max_body_or_default().value;
-        let fits = largest.bytes() > 0 && largest.saturating_mul(BODIES) <= self.room_for_bodies();
+        let fits = largest.bytes() > 0 && largest.saturating_mul(BODIES) <= self.body_buffer_size();
         self.buffers_on_disk() || fits
     }
 
     /// The routes for which a directive overrides `.max_body(…)`, each with that size. Zero means no limit.
-    pub(in crate::product) fn own_body_limits(&self) -> Vec<(&Route, Setting<Size>)> {
+    pub(in crate::product) fn custom_body_limits(&self) -> Vec<(&Route, Setting<Size>)> {
         let limit = |directives: &[Setting<NginxDirective>]| {
             directives.iter().find_map(|set| {
                 let all = Statement::parse(set.value.as_str());
@@ -126,24 +126,24 @@ impl Nginx {
     pub(super) fn response_buffer(&self) -> Size {
         match self.buffers_on_disk() {
             true => Size::gib(1),
-            false => Size::of_bytes(self.room_for_bodies().bytes() / 8).in_whole_mib(),
+            false => Size::of_bytes(self.body_buffer_size().bytes() / 8).in_whole_mib(),
         }
     }
 
-    pub(super) fn derived(&self, site: &Site<'_>) -> Vec<Derived> {
+    pub(super) fn derived(&self, site: &Site<'_>) -> Vec<DerivedValue> {
         let workers = self.workers.is_none().then(|| {
             let why = format!("the cores of the smallest host, and at most {USUAL_WORKERS} unless `.workers(…)` is written");
-            Derived::new("worker_processes", self.worker_count(site), why, &[])
+            DerivedValue::new("worker_processes", self.worker_count(site), why, &[])
         });
         let memory = self.meta.memory.is_none().then(|| {
-            let (workers, bodies) = (self.memory_for_workers(), self.room_for_bodies());
+            let (workers, bodies) = (self.memory_for_workers(), self.body_buffer_size());
             let why = format!("{workers} for the workers, and {bodies} for buffered bodies");
-            Derived::new("mem_limit", self.instance_memory(), why, &[])
+            DerivedValue::new("mem_limit", self.instance_memory(), why, &[])
         });
         let responses = (!self.buffers_on_disk()).then(|| {
             let why =
                 "an eighth of the memory for buffered bodies, because of `.buffer_in_memory()`";
-            Derived::new(
+            DerivedValue::new(
                 "proxy_max_temp_file_size",
                 self.response_buffer(),
                 why,

@@ -3,19 +3,21 @@
 use crate::component::{Cluster, EndpointRef};
 use crate::fixture::{APP, NODES, Web, WebRef, cluster, codes, file, plan, with_host};
 use crate::model::{Certificate, Described as _};
-use crate::plan::ambiguous_paths::Refusal;
+use crate::plan::ambiguous_paths::RejectedRequests;
 use crate::plan::{Flow, checked};
 use crate::product::caddy::Caddy;
 use crate::product::nginx::access::Proxies;
-use crate::product::nginx::lower::{Choice, Chosen, Configuration, Host, Location, Upstream};
+use crate::product::nginx::lower::{
+    Configuration, Host, Location, Upstream, UpstreamMap, UpstreamMapEntry,
+};
 use crate::product::nginx::{Nginx, Route, RoutePath, VirtualHost};
 use crate::template::check_against;
 
 #[test]
 fn the_template_reads_what_it_is_given() {
-    let choice = Choice {
-        paths: vec![Chosen::default()],
-        ..Choice::default()
+    let choice = UpstreamMap {
+        paths: vec![UpstreamMapEntry::default()],
+        ..UpstreamMap::default()
     };
     let upstream = Upstream {
         servers: vec![super::lower::Server::default()],
@@ -28,7 +30,7 @@ fn the_template_reads_what_it_is_given() {
             ..Location::default()
         }],
         denied: vec![String::new()],
-        misspelled: vec![Refusal::default()],
+        misspelled: vec![RejectedRequests::default()],
         maintenance_headers: vec![String::new()],
         maintenance: vec![String::new()],
         directives: vec![String::new()],
@@ -51,8 +53,8 @@ fn the_template_reads_what_it_is_given() {
         directives: vec![String::new()],
         ..Configuration::default()
     };
-    let mistakes = check_against(include_str!("nginx.conf.hbs"), &example);
-    assert!(mistakes.is_empty(), "{mistakes:?}");
+    let errors = check_against(include_str!("nginx.conf.hbs"), &example);
+    assert!(errors.is_empty(), "{errors:?}");
 }
 
 fn nginx() -> Nginx {
@@ -101,7 +103,7 @@ fn names_below_another_have_its_routes_and_its_certificate() {
     assert_eq!(short, ["error L1233", "warning L1233"]);
 }
 
-fn whole(api: &WebRef, gateway: &WebRef) -> Nginx {
+fn full_cluster(api: &WebRef, gateway: &WebRef) -> Nginx {
     let models = Route::new("/v1/", gateway.http()).streaming();
     let host = VirtualHost::new("ai.lurus.cn").route("/", api.http());
     serving("api.lurus.cn", api.http())
@@ -119,14 +121,17 @@ fn after<'t>(text: &'t str, beginning: &str) -> Vec<&'t str> {
 
 #[test]
 fn browsers_are_told_to_keep_to_https_for_each_name() {
-    let conf = file(&edge(whole), "hosts/node-1/config/nginx-1/nginx/nginx.conf");
+    let conf = file(
+        &edge(full_cluster),
+        "hosts/node-1/config/nginx-1/nginx/nginx.conf",
+    );
     let header = "add_header Strict-Transport-Security ";
     assert_eq!(after(&conf, header), ["\"max-age=31536000\" always;"; 2]);
 }
 
 #[test]
 fn servers_are_exactly_the_placed_members() {
-    let cluster = edge(whole);
+    let cluster = edge(full_cluster);
     let text = file(&cluster, "hosts/node-1/config/nginx-1/nginx/nginx.conf");
     let mut expected = vec![(11, 3000), (13, 3000)];
     expected.extend([11, 12, 13].map(|host| (host, 18100)));
@@ -141,7 +146,7 @@ fn servers_are_exactly_the_placed_members() {
 
 #[test]
 fn what_is_looked_up_once_keeps_its_address() {
-    let plan = plan(&edge(whole), "local");
+    let plan = plan(&edge(full_cluster), "local");
     let stable = |name: &str| plan.workload(&checked(name)).unwrap().stable_address;
     assert!(stable("api") && stable("gateway"));
     assert!(!stable("nginx"));
@@ -150,7 +155,7 @@ fn what_is_looked_up_once_keeps_its_address() {
 #[test]
 fn only_prometheus_sees_statistics() {
     let watched = |monitored: bool| {
-        let mut cluster = edge(whole);
+        let mut cluster = edge(full_cluster);
         cluster.add(Web::new("watcher").on([NODES[0]]).collecting(monitored));
         cluster
     };
@@ -381,7 +386,7 @@ fn bodies_that_are_only_passed_through_need_no_memory() {
 #[test]
 fn one_address_has_a_share_of_the_connections() {
     let allowed = |change: fn(Nginx) -> Nginx| {
-        let cluster = edge(|api, gateway| change(whole(api, gateway)));
+        let cluster = edge(|api, gateway| change(full_cluster(api, gateway)));
         let text = file(&cluster, "hosts/node-1/config/nginx-1/nginx/nginx.conf");
         after(&text, "limit_conn clients ").concat()
     };
@@ -476,8 +481,8 @@ fn an_instance_behind_a_proxy_is_drained_through_the_proxy_of_its_host() {
     };
     assert_eq!(of("caddy-2"), ["caddy-2"]);
     for member in &plan.workload(&checked("api")).unwrap().members {
-        let beside = member.host.as_str().replace("node", "caddy");
-        assert_eq!(of(member.name.as_str()), [beside]);
+        let colocated = member.host.as_str().replace("node", "caddy");
+        assert_eq!(of(member.name.as_str()), [colocated]);
     }
     // No other instance would take its requests.
     assert!(of("only-1").is_empty());

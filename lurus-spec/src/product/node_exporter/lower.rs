@@ -13,7 +13,7 @@ use crate::product::node_exporter::{MEMORY, METRICS, NodeExporter};
 const HOST: &str = "/host";
 
 /// The first release that reads udev data about disks, and has a flag for its path.
-const KNOWS_UDEV: [u64; 2] = [1, 4];
+const UDEV_SINCE: [u64; 2] = [1, 4];
 
 pub(super) fn lower(exporter: &NodeExporter, lowering: &Lowering<'_>) -> Vec<Workload> {
     let meta = &exporter.meta;
@@ -29,20 +29,21 @@ pub(super) fn lower(exporter: &NodeExporter, lowering: &Lowering<'_>) -> Vec<Wor
         format!("--web.listen-address={}:{port}", Symbol::OwnBind),
     ];
     // The exporter does not look for models and serial numbers of disks below `--path.rootfs`.
-    let udev = is_since(&lowering.image(meta), &KNOWS_UDEV);
+    let udev = is_since(&lowering.image(meta), &UDEV_SINCE);
     let udev = udev.then(|| format!("--path.udev.data={HOST}/run/udev/data"));
-    let told = lowering.told_by_tasks();
+    let metrics_folder = lowering.task_metrics_dir();
     // A host that is set up reads its certificates itself. Elsewhere, their ends come with the files for TLS.
-    let tells = told.is_none() && lowering.site.has_certificates();
-    let told = told.map(|folder| format!("{HOST}{folder}"));
-    let told = told.or_else(|| tells.then(|| Tls::MOUNT.to_owned()));
-    let told = told.map(|folder| format!("--collector.textfile.directory={folder}"));
+    let tells = metrics_folder.is_none() && lowering.site.has_certificates();
+    let metrics_folder = metrics_folder.map(|folder| format!("{HOST}{folder}"));
+    let metrics_folder = metrics_folder.or_else(|| tells.then(|| Tls::MOUNT.to_owned()));
+    let metrics_folder =
+        metrics_folder.map(|folder| format!("--collector.textfile.directory={folder}"));
     vec![Workload {
         tls: tells.then(|| Tls::client(Cost::Nothing)),
         command: flags
             .into_iter()
             .chain(udev)
-            .chain(told)
+            .chain(metrics_folder)
             .map(Text::from)
             .collect(),
         host_paths: vec![HostPath {

@@ -58,7 +58,7 @@ impl Component for NodeExporter {
         }
     }
 
-    fn tells_of_tasks(&self) -> bool {
+    fn exports_task_metrics(&self) -> bool {
         true
     }
 

@@ -2,7 +2,7 @@
 
 use crate::component::monitoring::{Alert, Dashboard, Metrics, Panel, RuleGroup, Severity, Unit};
 use crate::literal::{Duration, Name};
-use crate::plan::{Comparison, Content, Probe};
+use crate::plan::{Content, DriftCheck, Probe};
 use crate::product::node_exporter::METRICS;
 
 pub(super) fn metrics(name: &Name) -> Metrics {
@@ -33,10 +33,10 @@ pub(super) fn rules(name: &Name, has_certificates: bool) -> RuleGroup {
     let offset = host("node_timex_offset_seconds");
     let tracked = host("node_nf_conntrack_entries");
     let limit = host("node_nf_conntrack_entries_limit");
-    let series = Comparison::SERIES;
+    let series = DriftCheck::SERIES;
     let differs = format!("{series}{{$job,instance=\"a\",host=\"h\",what=\"w\"}}");
     let file = format!("/told/{series}.prom");
-    let written =
+    let mtime =
         format!("node_textfile_mtime_seconds{{$job,instance=\"a\",host=\"h\",file=\"{file}\"}}");
     let expiry = Content::EXPIRY;
     let expires = format!("{expiry}{{$job,instance=\"a\",host=\"h\",certificate=\"web\"}}");
@@ -256,10 +256,10 @@ pub(super) fn rules(name: &Name, has_certificates: bool) -> RuleGroup {
                  timer of the drift check, and the journal of its unit says what failed.",
             )
             // The clock of a test starts at 0. Until the first comparison, the file is as old as the setup of the host.
-            .fires(&[(&written, "-3600x60")], &[HOST, &[("file", file.as_str())]].concat())
-            .silent(&[(&written, "-600x60")])
+            .fires(&[(&mtime, "-3600x60")], &[HOST, &[("file", file.as_str())]].concat())
+            .silent(&[(&mtime, "-600x60")])
             // A host that was set up two hours before anything ran on it is compared when its timer runs next.
-            .silent(&[(&written, "-7200x12 780x60")]),
+            .silent(&[(&mtime, "-7200x12 780x60")]),
         )
         .alert(
             // Certificates that last 45 days are renewed 15 days before they expire, and reach the hosts within a day.

@@ -1,11 +1,11 @@
 //! Tests of the node exporter.
 
 use crate::component::Cluster;
-use crate::fixture::{DATA, NODES, cluster, in_pods, on_one_engine, plan, started, with_images};
+use crate::fixture::{DATA, NODES, cluster, in_pods, on_single_host, plan, started, with_images};
 use crate::prelude::{Encryption, Redis};
 use crate::product::node_exporter::NodeExporter;
 use crate::targets::TARGETS;
-use crate::targets::{Holder, holders};
+use crate::targets::{CertificateHolder, holders};
 
 #[test]
 fn it_sees_its_host_and_can_change_nothing() {
@@ -26,7 +26,7 @@ fn it_reads_what_disks_are_where_it_can() {
     let flags = |tag: &str| {
         let image = format!("prom/node-exporter:{tag}");
         let site = with_images(&[("node-exporter", image.as_str())]);
-        let mut cluster = on_one_engine(Cluster::new("test", site).network(DATA).trusts(DATA));
+        let mut cluster = on_single_host(Cluster::new("test", site).network(DATA).trusts(DATA));
         cluster.add(NodeExporter::new("node-exporter").on(NODES));
         started(&cluster, "node-1")
     };
@@ -47,7 +47,11 @@ fn it_tells_when_the_certificates_of_members_end_on_every_target() {
         let cluster = described(state);
         let tells = [0, 1, 2].map(|at| {
             let plan = plan(&cluster, TARGETS[at].name());
-            usize::from(holders(TARGETS[at], &plan).iter().any(Holder::tells))
+            usize::from(
+                holders(TARGETS[at], &plan)
+                    .iter()
+                    .any(CertificateHolder::exports_metrics),
+            )
         });
         // Hosts read the files themselves.
         assert_eq!(tells, [0, expected, expected]);

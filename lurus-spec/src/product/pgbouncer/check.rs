@@ -5,16 +5,16 @@ use std::collections::BTreeMap;
 use crate::component::{Check, Endpoint, EndpointRef, Rule, View, at_each};
 use crate::literal::{Duration, Name};
 use crate::model::{ComponentRef as _, Described as _, HostRef, Setting};
-use crate::product::haproxy::{HaProxy, Shares};
+use crate::product::haproxy::{ConnectionShares, HaProxy};
 use crate::product::pgbouncer::pools::{Pools, Server};
 use crate::product::pgbouncer::{PgBouncer, READ_SUFFIX};
 use crate::product::postgres::{PRIMARY, PostgresRef, REPLICA, idle_limit};
 use crate::report::{Origin, Report};
 
 /// The rules of this product, by code.
-pub(crate) const RULES: &[Rule] = &[NOTHING_BEHIND, ONE_POOLER, POOLS, TIMEOUTS, LIMITS];
+pub(crate) const RULES: &[Rule] = &[NO_BACKENDS, ONE_POOLER, POOLS, TIMEOUTS, LIMITS];
 
-const NOTHING_BEHIND: Rule = Rule {
+const NO_BACKENDS: Rule = Rule {
     code: "L0411",
     ensures: "Ensure PgBouncer has databases behind it, each with a unique name.",
     explain: r"PgBouncer pools connections to the databases of one PostgreSQL, so it needs a PostgreSQL with at
@@ -26,7 +26,7 @@ least one database. Pass it the reference that `add` returned:
 Clients use the name `orders` to write and `orders_ro` to read. If another database is itself called `orders_ro`, that
 name is ambiguous: give the database another name.",
     source: "the meaning of a pool",
-    check: Check::Described(nothing_behind),
+    check: Check::Described(check_has_backends),
 };
 
 const ONE_POOLER: Rule = Rule {
@@ -87,9 +87,9 @@ Raise `.connections(…)` of the user, or leave it out.",
 };
 
 /// A PgBouncer, the PostgreSQL that its author named, and the endpoint for writes there.
-type Pooled<'v> = (&'v PgBouncer, &'v Setting<PostgresRef>, &'v Endpoint);
+type PooledDatabase<'v> = (&'v PgBouncer, &'v Setting<PostgresRef>, &'v Endpoint);
 
-fn pooled<'v>(view: &'v View<'_>) -> Vec<Pooled<'v>> {
+fn pooled<'v>(view: &'v View<'_>) -> Vec<PooledDatabase<'v>> {
     view.all::<PgBouncer>()
         .filter_map(|(pgbouncer, _)| {
             let set = pgbouncer.postgres.as_ref()?;
@@ -101,12 +101,12 @@ fn pooled<'v>(view: &'v View<'_>) -> Vec<Pooled<'v>> {
         .collect()
 }
 
-fn nothing_behind(view: &View<'_>, report: &mut Report) {
+fn check_has_backends(view: &View<'_>, report: &mut Report) {
     for (pgbouncer, _) in view.all::<PgBouncer>() {
         if pgbouncer.postgres.is_none() {
             let name = &pgbouncer.meta.name;
             report.push(
-                NOTHING_BEHIND.error(format!("`{}` has no PostgreSQL to pool connections for", name.value))
+                NO_BACKENDS.error(format!("`{}` has no PostgreSQL to pool connections for", name.value))
                 .primary(name.origin.clone(), "needs a PostgreSQL")
                 .help("add `.postgres(&pg)`, where `pg` is the result of `cluster.add(Patroni::new(…))`"),
             );
@@ -116,7 +116,7 @@ fn nothing_behind(view: &View<'_>, report: &mut Report) {
         let name = &pgbouncer.meta.name.value;
         if endpoint.inside.is_empty() && !view.has_refused(set.value.name(), "database") {
             report.push(
-                NOTHING_BEHIND
+                NO_BACKENDS
                     .error(format!(
                         "`{name}` pools connections to `{}`, which has no database",
                         set.value
@@ -131,7 +131,7 @@ fn nothing_behind(view: &View<'_>, report: &mut Report) {
             };
             if endpoint.inside.iter().any(|other| other == stem) {
                 report.push(
-                    NOTHING_BEHIND
+                    NO_BACKENDS
                         .error(format!(
                             "database `{database}` has the name that `{name}` uses for reads of `{stem}`"
                         ))
@@ -168,7 +168,7 @@ fn one_pooler(view: &View<'_>, report: &mut Report) {
 }
 
 /// The HAProxy components in front of a PostgreSQL.
-fn in_front<'v>(view: &'v View<'_>, postgres: &PostgresRef) -> Vec<&'v HaProxy> {
+fn proxies<'v>(view: &'v View<'_>, postgres: &PostgresRef) -> Vec<&'v HaProxy> {
     let all = view.all::<HaProxy>().map(|(haproxy, _)| haproxy);
     all.filter(|haproxy| {
         let behind = haproxy.postgres.as_ref();
@@ -178,8 +178,8 @@ fn in_front<'v>(view: &'v View<'_>, postgres: &PostgresRef) -> Vec<&'v HaProxy> 
 }
 
 /// The connections that HAProxy allows one instance of PgBouncer.
-fn allowed(haproxy: &HaProxy, pgbouncer: &PgBouncer, connections: u32) -> Shares {
-    let Shares { write, read } = haproxy.shares(connections);
+fn allowed(haproxy: &HaProxy, pgbouncer: &PgBouncer, connections: u32) -> ConnectionShares {
+    let ConnectionShares { write, read } = haproxy.shares(connections);
     let count = |hosts: &[HostRef]| u32::try_from(hosts.len()).unwrap_or(u32::MAX).max(1);
     let (own, others) = (pgbouncer.meta.hosts(), haproxy.meta.hosts());
     // An instance with an HAProxy on its own host uses only that HAProxy. Otherwise all instances share all of them.
@@ -190,7 +190,7 @@ fn allowed(haproxy: &HaProxy, pgbouncer: &PgBouncer, connections: u32) -> Shares
             connections.saturating_mul(count(others)) / count(own)
         }
     };
-    Shares {
+    ConnectionShares {
         write: each(write),
         read: each(read),
     }
@@ -226,7 +226,7 @@ pub(in crate::product) fn session_pools<'v>(view: &'v View<'_>) -> Vec<SessionPo
             continue;
         }
         let pools = pools_of(view, pgbouncer, &set.value, endpoint);
-        let most = pools.shared.map_or(u32::MAX, |shared| shared.each);
+        let max = pools.shared.map_or(u32::MAX, |shared| shared.each);
         for (name, size, option) in [
             (PRIMARY, pools.write, "pool_size"),
             (REPLICA, pools.read, "read_pool_size"),
@@ -234,7 +234,7 @@ pub(in crate::product) fn session_pools<'v>(view: &'v View<'_>) -> Vec<SessionPo
             all.push(SessionPool {
                 endpoint: EndpointRef::new(&pgbouncer.reference(), name),
                 hosts: pgbouncer.meta.hosts(),
-                clients: size.saturating_add(pools.reserve).min(most),
+                clients: size.saturating_add(pools.reserve).min(max),
                 option,
                 origin: &pgbouncer.meta.name.origin,
             });
@@ -249,7 +249,7 @@ fn pools_of(
     postgres: &PostgresRef,
     server: &Endpoint,
 ) -> Pools {
-    let proxies = in_front(view, postgres)
+    let proxies = proxies(view, postgres)
         .first()
         .map_or(0, |haproxy| haproxy.meta.hosts().len());
     let shares = pgbouncer.meta.hosts().len().max(proxies);
@@ -258,7 +258,7 @@ fn pools_of(
 }
 
 /// Reports sizes of 0: PgBouncer would take them for no limit, or let nobody in.
-fn nothing(pgbouncer: &PgBouncer, report: &mut Report) {
+fn check_zero_sizes(pgbouncer: &PgBouncer, report: &mut Report) {
     let name = &pgbouncer.meta.name.value;
     for (option, set) in [
         ("max_clients", &pgbouncer.max_clients),
@@ -279,34 +279,34 @@ fn nothing(pgbouncer: &PgBouncer, report: &mut Report) {
 
 fn pools(view: &View<'_>, report: &mut Report) {
     for (pgbouncer, _) in view.all::<PgBouncer>() {
-        nothing(pgbouncer, report);
+        check_zero_sizes(pgbouncer, report);
     }
     for (pgbouncer, set, endpoint) in pooled(view) {
         let (Some(connections), false) = (endpoint.connections, endpoint.inside.is_empty()) else {
             continue;
         };
         let instances = pgbouncer.meta.hosts().len();
-        let haproxy = in_front(view, &set.value).first().copied();
+        let haproxy = proxies(view, &set.value).first().copied();
         let between = haproxy.map(|haproxy| allowed(haproxy, pgbouncer, connections));
         let proxies = haproxy.map_or(0, |haproxy| haproxy.meta.hosts().len());
         let server = Server::new(endpoint, connections, instances.max(proxies));
         let found = pgbouncer.pools(server);
         if let Some(title) = too_large(pgbouncer, &found, server, between) {
-            let said = [
+            let declared = [
                 &pgbouncer.max_connections,
                 &pgbouncer.pool_size,
                 &pgbouncer.read_pool_size,
                 &pgbouncer.reserve,
                 &pgbouncer.direct_connections,
             ];
-            let said: Vec<_> = said.into_iter().flatten().collect();
+            let declared: Vec<_> = declared.into_iter().flatten().collect();
             let mut finding = POOLS.error(title);
             let opens = format!(
                 "each instance (of {instances}) opens up to {} connections for writes and {} for reads",
                 found.writes(),
                 found.reads()
             );
-            finding = match said.as_slice() {
+            finding = match declared.as_slice() {
                 [] => finding.primary(pgbouncer.meta.name.origin.clone(), opens),
                 [first, rest @ ..] => rest.iter().fold(
                     finding.primary(first.origin.clone(), opens),
@@ -336,7 +336,7 @@ fn too_large(
     pgbouncer: &PgBouncer,
     pools: &Pools,
     server: Server,
-    between: Option<Shares>,
+    between: Option<ConnectionShares>,
 ) -> Option<String> {
     let name = &pgbouncer.meta.name.value;
     let instances = pgbouncer.meta.hosts().len() as u64;
@@ -361,7 +361,12 @@ fn too_large(
 }
 
 /// The help text, with the largest sizes that fit.
-fn help(pgbouncer: &PgBouncer, pools: &Pools, server: Server, between: Option<Shares>) -> String {
+fn help(
+    pgbouncer: &PgBouncer,
+    pools: &Pools,
+    server: Server,
+    between: Option<ConnectionShares>,
+) -> String {
     let instances = u32::try_from(pgbouncer.meta.hosts().len())
         .unwrap_or(u32::MAX)
         .max(1);
@@ -396,8 +401,8 @@ fn help(pgbouncer: &PgBouncer, pools: &Pools, server: Server, between: Option<Sh
 fn limits(view: &View<'_>, report: &mut Report) {
     for (pgbouncer, set, endpoint) in pooled(view) {
         let instances = pgbouncer.meta.hosts().len();
-        let least = u32::try_from(instances).unwrap_or(u32::MAX);
-        let too_low = endpoint.limits.iter().filter(|(_, most)| **most < least);
+        let min = u32::try_from(instances).unwrap_or(u32::MAX);
+        let too_low = endpoint.limits.iter().filter(|(_, max)| **max < min);
         for (user, connections) in too_low {
             let name = &pgbouncer.meta.name.value;
             report.push(
@@ -410,7 +415,7 @@ fn limits(view: &View<'_>, report: &mut Report) {
                         format!("{instances} instances, and {connections} for `{user}`"),
                     )
                     .help(format!(
-                        "write `.connections({least})` or more on the user `{user}` of `{}`",
+                        "write `.connections({min})` or more on the user `{user}` of `{}`",
                         set.value
                     )),
             );
@@ -458,7 +463,7 @@ fn timeouts(view: &View<'_>, report: &mut Report) {
                     )),
             );
         }
-        for haproxy in in_front(view, &postgres.value) {
+        for haproxy in proxies(view, &postgres.value) {
             let (idle, kept) = pgbouncer.idle_timeout_or_default().into_parts();
             let (silence, closed) = haproxy.silence().into_parts();
             if idle < silence {

@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 
-use crate::component::{Endpoint, EndpointRef, Lowering, Reached, Transport};
+use crate::component::{Endpoint, EndpointRef, Lowering, ResolvedEndpoint, Transport};
 use crate::literal::{Duration, EnvName, Size};
 use crate::localization::Words;
 use crate::model::Encryption;
 use crate::plan::{
-    Body, ClientAccess, ConfigDir, ConfigFile, Cost, Encrypted, Handshake, Health, HostDir,
-    HostPath, Order, Resources, Stop, Symbol, Text, Workload, checked,
+    Body, ClientAccess, ConfigDir, ConfigFile, Cost, EncryptionState, Handshake, Health, HostDir,
+    HostPath, MemberCommand, Resources, Stop, Symbol, Text, Workload, checked,
 };
 use crate::product::pgbouncer::pools::{Pools, Server};
 use crate::product::pgbouncer::{LOOKUP_ROLE, METRICS, PgBouncer, READ_SUFFIX, SQL, STATS_USER};
@@ -135,19 +135,19 @@ fn instances(pgbouncer: &PgBouncer, lowering: &Lowering<'_>) -> Workload {
             port: port.clone(),
             dbname: dbname.to_owned(),
             pool_size: *size,
-            most_connections: pools.most(*size),
+            most_connections: pools.max_connections(*size),
         }
     };
     let databases = server.inside.iter();
     let databases = databases.flat_map(|dbname| ways.each_ref().map(|way| database(dbname, way)));
     let unlisted = server.open_ended.then(|| database("", &ways[0]));
     // Of the replicas, so that clients can log in while there is no primary.
-    let lookup_database = pools.shared.filter(|_| pgbouncer.looks_up());
+    let lookup_database = pools.shared.filter(|_| pgbouncer.uses_auth_query());
     let lookup_database = lookup_database.and(server.inside.first());
     let lookup_database = lookup_database.map(|dbname| format!("{dbname}{READ_SUFFIX}"));
     let transport = lowering.transport(name, &primary);
     let (server_tls, authorities, folder) = match &transport {
-        Transport::Plain => ("disable", None, None),
+        Transport::Plaintext => ("disable", None, None),
         Transport::Encrypted => ("require", None, None),
         Transport::Verified { authorities: None } => {
             ("verify-full", Some(TRUSTED.to_owned()), None)
@@ -176,7 +176,7 @@ fn instances(pgbouncer: &PgBouncer, lowering: &Lowering<'_>) -> Workload {
             bind: Symbol::OwnBind.token(),
             port: Symbol::OwnPort(SQL.into()).token(),
             users: USERS,
-            lookup_role: pgbouncer.looks_up().then_some(LOOKUP_ROLE),
+            lookup_role: pgbouncer.uses_auth_query().then_some(LOOKUP_ROLE),
             lookup_database,
             stats_user: pgbouncer
                 .has_statistics(&lowering.site)
@@ -208,7 +208,7 @@ fn instances(pgbouncer: &PgBouncer, lowering: &Lowering<'_>) -> Workload {
                     variable: variable.clone(),
                     given: secret
                         .secrets()
-                        .any(|(secret, _)| lowering.is_given(secret)),
+                        .any(|(secret, _)| lowering.is_provided(secret)),
                 })
                 .collect(),
             file: USERS,
@@ -296,12 +296,12 @@ fn instances(pgbouncer: &PgBouncer, lowering: &Lowering<'_>) -> Workload {
 
 fn exporters(pgbouncer: &PgBouncer, lowering: &Lowering<'_>) -> Workload {
     let meta = &pgbouncer.meta;
-    let beside = Symbol::Beside(meta.name.value.clone(), SQL.into());
+    let colocated_address = Symbol::Beside(meta.name.value.clone(), SQL.into());
     let transport = Transport::of(lowering.site.encryption(&meta.name.value));
     Workload {
         command: [
             format!(
-                "--pgBouncer.connectionString=postgres://{STATS_USER}@{beside}/pgbouncer?{}",
+                "--pgBouncer.connectionString=postgres://{STATS_USER}@{colocated_address}/pgbouncer?{}",
                 ssl_parameters(&transport, '&')
             ),
             format!(
@@ -344,7 +344,7 @@ pub(super) fn client_access(pgbouncer: &PgBouncer, lowering: &Lowering<'_>) -> V
 }
 
 /// Instances change alone, and each knows its plain clients.
-pub(super) fn encrypted(pgbouncer: &PgBouncer, lowering: &Lowering<'_>) -> Encrypted {
+pub(super) fn encrypted(pgbouncer: &PgBouncer, lowering: &Lowering<'_>) -> EncryptionState {
     // Releases differ in their columns.
     const PLAIN: &str = r#"NR == 1 { for (i = 1; i <= NF; i++) at[$i] = i; next }
         $at["tls"] == "" && !seen[$at["addr"], $at["user"]]++ { print $at["addr"], "as", $at["user"], $at["application_name"] }"#;
@@ -355,11 +355,11 @@ pub(super) fn encrypted(pgbouncer: &PgBouncer, lowering: &Lowering<'_>) -> Encry
         let script = format!(
             "all=$(PGPASSWORD=$STATS_PASSWORD psql -XA -P footer=off '{console}' -c 'SHOW CLIENTS') && printf '%s\\n' \"$all\" | awk -F '|' '{PLAIN}'"
         );
-        Order::new(&at.name, ["sh", "-c", &script])
+        MemberCommand::new(&at.name, ["sh", "-c", &script])
     });
-    Encrypted {
-        plain_clients: asked.collect(),
-        ..Encrypted::default()
+    EncryptionState {
+        plaintext_clients: asked.collect(),
+        ..EncryptionState::default()
     }
 }
 
@@ -379,17 +379,19 @@ fn address(
 ) -> (String, String) {
     match lowering.reached(&pgbouncer.meta.name.value, endpoint) {
         None => (String::new(), String::new()),
-        Some(Reached::Beside { group, port }) => (
+        Some(ResolvedEndpoint::Colocated { group, port }) => (
             Symbol::BesideAddress(group.clone(), port.clone()).token(),
             Symbol::BesidePort(group.clone(), port.clone()).token(),
         ),
-        Some(Reached::Members(peers)) => {
+        Some(ResolvedEndpoint::Members(peers)) => {
             let hosts: Vec<&str> = peers.iter().map(|peer| peer.address.as_str()).collect();
             let port = peers.first().map(|peer| peer.port.to_string());
             (hosts.join(","), port.unwrap_or_default())
         }
-        Some(Reached::Role { address, port }) => (address, port.to_string()),
-        Some(Reached::Outside(remote)) => (remote.host.to_string(), remote.port.to_string()),
+        Some(ResolvedEndpoint::Role { address, port }) => (address, port.to_string()),
+        Some(ResolvedEndpoint::External(remote)) => {
+            (remote.host.to_string(), remote.port.to_string())
+        }
     }
 }
 
@@ -405,12 +407,12 @@ fn key(name: &str) -> String {
 /// passwords, which needs one.
 fn limits(pgbouncer: &PgBouncer, server: &Endpoint, pools: &Pools) -> Vec<Limit> {
     let instances = u32::try_from(pgbouncer.meta.hosts().len()).unwrap_or(u32::MAX);
-    let most = pools.shared.map_or(u32::MAX, |shared| shared.each);
+    let max = pools.shared.map_or(u32::MAX, |shared| shared.each);
     let limits = server.limits.iter().map(|(user, limit)| Limit {
         user: key(user),
-        connections: (limit / instances.max(1)).clamp(1, most),
+        connections: (limit / instances.max(1)).clamp(1, max),
     });
-    let looks_up = pools.shared.filter(|_| pgbouncer.looks_up());
+    let looks_up = pools.shared.filter(|_| pgbouncer.uses_auth_query());
     let lookups = looks_up.map(|_| Limit {
         user: LOOKUP_ROLE.to_owned(),
         connections: 1,
@@ -433,7 +435,7 @@ fn users(
         let secret = Text::from(Symbol::Secret(meta.secret(secret)));
         (user.to_owned(), variable.to_owned(), secret)
     };
-    let looks_up = pgbouncer.looks_up();
+    let looks_up = pgbouncer.uses_auth_query();
     let lookups = looks_up.then(|| own(LOOKUP_ROLE, "LOOKUP_PASSWORD", "lookup-password"));
     let application = server.login.iter();
     let application = application.map(|login| (login, "APP_PASSWORD".to_owned()));

@@ -18,15 +18,18 @@ use std::borrow::Cow;
 
 use crate::component::{
     Account, ChangedDefault, Cluster, Component, Declaration, Endpoint, EndpointRef, Group, Login,
-    Lowering, Need, Reach, Right, SecretDeclaration, Site, Speaks, Survival, Transport, place,
-    place_beside,
+    Lowering, Need, Privilege, Reach, SecretDeclaration, Site, Speaks, Survival, Transport, place,
+    place_sidecars,
 };
 use crate::literal::{Duration, Name, Port, SecretName, Size};
 use crate::localization::Words;
 use crate::model::{ComponentRef as _, Described as _, Meta, Setting};
-use crate::plan::{Ask, ClientAccess, Details, Encrypted, Probe, Procedure, Rotation, Workload};
+use crate::plan::{
+    Ask, ClientAccess, Details, EncryptionState, Probe, Procedure, Rotation, Workload,
+};
 use crate::product::postgres::{
-    Entrance, PRIMARY, Postgres, PostgresRef, REPLICA, SQL, Scheme, SqlEndpoint, proxies, way_in,
+    HaMode, PRIMARY, Postgres, PostgresRef, PrimaryProxy, REPLICA, SQL, SqlEndpoint, client_route,
+    proxies,
 };
 use crate::report::Origin;
 
@@ -170,11 +173,11 @@ impl PgBouncer {
     }
 
     /// Whether it looks up passwords on the server. A managed service does not allow that.
-    fn looks_up(&self) -> bool {
+    fn uses_auth_query(&self) -> bool {
         let postgres = self.postgres.as_ref();
         postgres.is_some_and(|set| match set.value.scheme() {
-            Scheme::Elected | Scheme::Declared => true,
-            Scheme::Managed => false,
+            HaMode::Elected | HaMode::Declared => true,
+            HaMode::Managed => false,
         })
     }
 
@@ -210,7 +213,7 @@ impl Component for PgBouncer {
         let instances = Group {
             ready: Some(Probe {
                 port: SQL.into(),
-                asks: Ask::Tcp,
+                check: Ask::Tcp,
             }),
             ..Group::new(name.clone(), members)
         };
@@ -246,14 +249,14 @@ impl Component for PgBouncer {
             pins,
             ..Declaration::default()
         };
-        if let Some(set) = postgres.filter(|_| self.looks_up()) {
+        if let Some(set) = postgres.filter(|_| self.uses_auth_query()) {
             declaration.accounts.push(Account {
                 at: set.value.name().clone(),
                 login: Login {
                     user: LOOKUP_ROLE.to_owned(),
                     password: meta.secret("lookup-password"),
                 },
-                right: Right::Passwords,
+                privilege: Privilege::Passwords,
             });
             declaration.secrets.push(SecretDeclaration::new(
                 meta,
@@ -286,12 +289,12 @@ impl Component for PgBouncer {
             let (port, origin) = self.exporter_port_or_default().into_parts();
             let ports = [(METRICS.into(), port, origin)];
             let hosts = meta.hosts().iter().copied();
-            let members = place_beside(meta, site, &exporter, hosts, Size::mib(64), &ports);
+            let members = place_sidecars(meta, site, &exporter, hosts, Size::mib(64), &ports);
             declaration.groups.push(Group {
                 image: Some("pgbouncer-exporter"),
                 ready: Some(Probe {
                     port: METRICS.into(),
-                    asks: Ask::Tcp,
+                    check: Ask::Tcp,
                 }),
                 ..Group::new(exporter.clone(), members)
             });
@@ -340,7 +343,7 @@ impl Component for PgBouncer {
         Speaks::Tls
     }
 
-    fn encrypted(&self, lowering: &Lowering<'_>) -> Encrypted {
+    fn encrypted(&self, lowering: &Lowering<'_>) -> EncryptionState {
         lower::encrypted(self, lowering)
     }
 
@@ -368,15 +371,15 @@ impl Component for PgBouncer {
             format!("**Each address admits {clients} clients.**{english}"),
             format!("**每个地址最多允许 {clients} 个客户端**。{chinese}"),
         );
-        let entrance = Entrance {
+        let entrance = PrimaryProxy {
             group: name,
             port: SQL,
             server: name,
             limits,
         };
         details
-            .ways_in
-            .extend(way_in(&postgres.value, entrance, lowering));
+            .client_routes
+            .extend(client_route(&postgres.value, entrance, lowering));
     }
 
     fn lower(&self, lowering: &Lowering<'_>) -> Vec<Workload> {

@@ -8,7 +8,7 @@ use crate::product::postgres::monitoring::line;
 
 pub(super) fn declare(name: &Name, exporter: &Name, declaration: &mut Declaration) {
     declaration.metrics.push(Metrics {
-        beside: Some(name.clone()),
+        sidecar_of: Some(name.clone()),
         ..Metrics::new(
             name,
             exporter,
@@ -25,7 +25,7 @@ fn rules(job: &Name) -> RuleGroup {
     let one = |metric: &str| format!("{metric}{{$job,instance=\"p\"}}");
     let up = one("pgbouncer_up");
     let used = one("pgbouncer_used_clients");
-    let most = one("pgbouncer_config_max_client_connections");
+    let max = one("pgbouncer_config_max_client_connections");
     let pool = |metric: &str| format!("{metric}{{$job,instance=\"p\",database=\"d\",user=\"u\"}}");
     let waiting = pool("pgbouncer_pools_client_waiting_connections");
     let longest = pool("pgbouncer_pools_client_maxwait_seconds");
@@ -93,8 +93,8 @@ fn rules(job: &Name) -> RuleGroup {
                 "PgBouncer {{ $labels.instance }} is near its client limit",
                 "Clients beyond the limit are refused. Check which application opens them, and raise max_clients if they are intended.",
             )
-            .fires(&[(&used, "95x15"), (&most, "100x15")], &instance)
-            .silent(&[(&used, "50x15"), (&most, "100x15")]),
+            .fires(&[(&used, "95x15"), (&max, "100x15")], &instance)
+            .silent(&[(&used, "50x15"), (&max, "100x15")]),
         )
 }
 

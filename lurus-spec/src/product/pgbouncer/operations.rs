@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use crate::component::{EndpointRef, Lowering, Reached};
+use crate::component::{EndpointRef, Lowering, ResolvedEndpoint};
 use crate::plan::{Procedure, runbook};
 use crate::product::pgbouncer::{PgBouncer, SQL, lower};
 
@@ -36,7 +36,7 @@ fn past(
 ) -> Option<(String, u16)> {
     let name = &pgbouncer.meta.name.value;
     let peer = match lowering.reached(name, primary)? {
-        Reached::Beside { group, port } => {
+        ResolvedEndpoint::Colocated { group, port } => {
             let own = lowering.members(name).first()?;
             let members = lowering.members(group).iter();
             let beside = members
@@ -44,9 +44,11 @@ fn past(
                 .find(|(member, _)| member.host == own.host);
             beside?.1
         }
-        Reached::Members(peers) => peers.into_iter().next()?,
-        Reached::Role { address, port } => return Some((address, port.get())),
-        Reached::Outside(remote) => return Some((remote.host.to_string(), remote.port.get())),
+        ResolvedEndpoint::Members(peers) => peers.into_iter().next()?,
+        ResolvedEndpoint::Role { address, port } => return Some((address, port.get())),
+        ResolvedEndpoint::External(remote) => {
+            return Some((remote.host.to_string(), remote.port.get()));
+        }
     };
     Some((peer.address, peer.port))
 }

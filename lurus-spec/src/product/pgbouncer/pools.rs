@@ -21,12 +21,12 @@ pub(super) struct Pools {
     /// Connections for writes that are left free for clients that bypass the pool.
     pub(super) direct: u32,
     /// What all pools have together; `None` if each has connections of its own.
-    pub(super) shared: Option<Shared>,
+    pub(super) shared: Option<SharedConnections>,
 }
 
 /// Connections that all pools of an instance share. A pool takes an idle one from another when a client needs it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Shared {
+pub(super) struct SharedConnections {
     /// The most that the instance opens for one user.
     pub(super) each: u32,
     /// For all users.
@@ -73,7 +73,7 @@ impl Server {
 
 impl Pools {
     /// The most connections that a pool opens if it normally opens `size`.
-    pub(super) fn most(&self, size: u32) -> u32 {
+    pub(super) fn max_connections(&self, size: u32) -> u32 {
         size.saturating_add(self.reserve)
             .saturating_add(FOR_LOOKUPS)
     }
@@ -100,7 +100,7 @@ impl Pools {
     /// The most connections of all pools of this size.
     fn within(&self, size: u32) -> u32 {
         match self.shared {
-            None => self.databases.saturating_mul(self.most(size)),
+            None => self.databases.saturating_mul(self.max_connections(size)),
             Some(shared) => shared.all.saturating_add(FOR_LOOKUPS),
         }
     }
@@ -122,12 +122,12 @@ impl PgBouncer {
         let is_sized = self.pool_size.is_some() || self.read_pool_size.is_some();
         let is_tight = !is_sized && (fitting(writes) == 0 || fitting(reads) == 0);
         let needed = (is_tight || server.open_ended).then(|| server.for_each_user(writes, reads));
-        let said = self.max_connections.as_ref().map(|set| set.value);
-        let shared = said.or(needed).filter(|each| *each > 0);
-        let size = |said: &Option<Setting<u32>>, connections: u32| {
+        let declared = self.max_connections.as_ref().map(|set| set.value);
+        let shared = declared.or(needed).filter(|each| *each > 0);
+        let size = |declared: &Option<Setting<u32>>, connections: u32| {
             // So that one busy database leaves something to the others.
             let usual = shared.map_or_else(|| fitting(connections), |each| each.div_ceil(4));
-            said.as_ref().map_or(usual.max(1), |set| set.value)
+            declared.as_ref().map_or(usual.max(1), |set| set.value)
         };
         Pools {
             databases: server.databases,
@@ -135,7 +135,7 @@ impl PgBouncer {
             read: size(&self.read_pool_size, reads),
             reserve,
             direct,
-            shared: shared.map(|each| Shared {
+            shared: shared.map(|each| SharedConnections {
                 each,
                 all: each.saturating_mul(server.users),
             }),

@@ -8,7 +8,7 @@ use crate::product::haproxy::HaProxy;
 use crate::product::pgbouncer::PgBouncer;
 use crate::product::pgbouncer::lower::{Configuration, Database, Limit, Start, User};
 use crate::product::pgbouncer::pools::Server;
-use crate::product::postgres::tests::given;
+use crate::product::postgres::tests::resolved;
 use crate::product::postgres::{Patroni, SqlUser};
 use crate::template::check_against;
 
@@ -24,9 +24,9 @@ fn the_templates_read_what_they_are_given() {
         users: vec![User::default()],
         ..Start::default()
     };
-    let mut mistakes = check_against(include_str!("pgbouncer.ini.hbs"), &configuration);
-    mistakes.extend(check_against(include_str!("start.sh.hbs"), &start));
-    assert!(mistakes.is_empty(), "{mistakes:?}");
+    let mut errors = check_against(include_str!("pgbouncer.ini.hbs"), &configuration);
+    errors.extend(check_against(include_str!("start.sh.hbs"), &start));
+    assert!(errors.is_empty(), "{errors:?}");
 }
 
 /// PostgreSQL and its balancer on three hosts, and what a test pools it with.
@@ -185,7 +185,7 @@ fn sizes_are_shares_of_what_the_server_has() {
     let pools = pgbouncer().pools(server);
     assert_eq!((pools.write, pools.read), (15, 7));
     assert_eq!((pools.writes(), pools.reads()), (40, 20));
-    assert_eq!(pools.most(5), 8);
+    assert_eq!(pools.max_connections(5), 8);
     let none = Server {
         connections: 0,
         ..server
@@ -198,7 +198,7 @@ fn sizes_are_shares_of_what_the_server_has() {
 fn clients_ask_for_writes_and_for_reads() {
     let cluster = three(pgbouncer());
     let pool = pgbouncer().reference();
-    let read = |value| given(&cluster, "local", "haproxy", &value);
+    let read = |value| resolved(&cluster, "local", "haproxy", &value);
     // The password is the database's, the way is the pool's.
     assert_eq!(
         read(pool.primary().dsn("orders")),

@@ -33,10 +33,10 @@ pub(in crate::product) const RULES: &[Rule] = &[
     USED,
     NAMED,
     LIBRARY,
-    ASKED,
+    REQUESTED,
     databases::POSSIBLE,
     parameters::KNOWN,
-    parameters::OWN,
+    parameters::MANAGED_PARAMETERS,
     parameters::RISKY,
     parameters::FATAL,
     memory::MEMORY,
@@ -50,12 +50,12 @@ pub(in crate::product) const RULES: &[Rule] = &[
     patroni::ACCESS,
     patroni::SLOTS,
     patroni::TAGGED,
-    patroni::FORMER,
-    patroni::SPOKEN,
+    patroni::PREVIOUS_MAJOR,
+    patroni::COMPATIBLE,
     citus::GROUPS,
     citus::ONE_DATABASE,
     streaming::HOLDER,
-    managed::NOTHING_PLACED,
+    managed::NO_PLACEMENT,
 ];
 
 const ONCE: Rule = Rule {
@@ -137,7 +137,7 @@ with such an image."#,
     check: Check::Described(library),
 };
 
-const ASKED: Rule = Rule {
+const REQUESTED: Rule = Rule {
     code: "L1405",
     ensures: "Ensure connection strings name users that may use the database.",
     explain: r#"`pg.primary().user("reporting").dsn("orders")` is the connection string of a described user. If there is no such user, or if it
@@ -145,7 +145,7 @@ has no access to the database, the application starts, but its login is rejected
 
 Describe the user with `.user(SqlUser::new("reporting").reads("orders"))`."#,
     source: "PostgreSQL, pg_hba.conf: a connection that no line allows is refused",
-    check: Check::Described(asked),
+    check: Check::Described(check_requested),
 };
 
 /// What authors described on each component with PostgreSQL.
@@ -427,7 +427,7 @@ fn library(view: &View<'_>, report: &mut Report) {
         in_one_database(&server.contents, report);
         if server.image.is_some() {
             libraries::unloaded(&LIBRARY, &server, report);
-            libraries::too_late(&LIBRARY, &server, report);
+            libraries::check_load_order(&LIBRARY, &server, report);
             libraries::of_providers(&LIBRARY, &server, report);
         }
         let meta = server.contents.meta;
@@ -450,7 +450,7 @@ fn library(view: &View<'_>, report: &mut Report) {
             libraries.filter(|(name, _)| image != CITUS.built || !name.starts_with("citus"));
         let libraries =
             libraries.map(|(name, origin)| ("library", name, source_of_library(name), origin));
-        let mut told = BTreeSet::new();
+        let mut reported = BTreeSet::new();
         for (what, name, source, origin) in extensions.chain(libraries) {
             let without = pin
                 .zip(major)
@@ -488,7 +488,7 @@ fn library(view: &View<'_>, report: &mut Report) {
                 }
             };
             // Another rule reports images that are not pinned.
-            let Some(pin) = pin.filter(|_| told.insert(package.mark)) else {
+            let Some(pin) = pin.filter(|_| reported.insert(package.mark)) else {
                 continue;
             };
             if let Some(part) = package.unpinned(&pin.image) {
@@ -531,7 +531,7 @@ fn library(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn asked(view: &View<'_>, report: &mut Report) {
+fn check_requested(view: &View<'_>, report: &mut Report) {
     let servers = servers(view);
     let by_name = view.by_name();
     for (component, _) in &view.declared {
@@ -582,7 +582,7 @@ fn asked(view: &View<'_>, report: &mut Report) {
                     )
                 }
             };
-            let finding = ASKED.error(title);
+            let finding = REQUESTED.error(title);
             report.push(finding.primary(origin.clone(), "this login").help(help));
         }
     }

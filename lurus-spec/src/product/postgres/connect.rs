@@ -4,12 +4,12 @@ use crate::component::Lowering;
 use crate::literal::Name;
 use crate::localization::Words;
 use crate::model::ComponentRef as _;
-use crate::plan::client_access::WayIn;
+use crate::plan::client_access::ClientRoute;
 use crate::product::postgres::common::PostgresRef;
 use crate::yaml::Node;
 
 /// A proxy through which clients reach the primary.
-pub(in crate::product) struct Entrance<'a> {
+pub(in crate::product) struct PrimaryProxy<'a> {
     pub(in crate::product) group: &'a Name,
     pub(in crate::product) port: &'static str,
     /// The component at which the TLS of clients ends.
@@ -19,12 +19,12 @@ pub(in crate::product) struct Entrance<'a> {
 }
 
 /// `None` on other targets than `hosts`, and without a database.
-pub(in crate::product) fn way_in(
+pub(in crate::product) fn client_route(
     postgres: &PostgresRef,
-    entrance: Entrance<'_>,
+    entrance: PrimaryProxy<'_>,
     lowering: &Lowering<'_>,
-) -> Option<WayIn> {
-    let Entrance {
+) -> Option<ClientRoute> {
+    let PrimaryProxy {
         group,
         port,
         server,
@@ -122,5 +122,5 @@ pub(in crate::product) fn way_in(
         );
         paragraphs.push((says, None));
     }
-    Some(WayIn { title, paragraphs })
+    Some(ClientRoute { title, paragraphs })
 }

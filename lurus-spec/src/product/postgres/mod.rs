@@ -23,8 +23,8 @@ use crate::model::ComponentRef as _;
 pub use citus::{Citus, CitusRef};
 pub(in crate::product) use common::REFERENCE;
 pub use common::{
-    Day, Encoding, ExtensionName, Locale, ParameterName, ParameterValue, Postgres, PostgresRef,
-    PublicationName, SchemaName, Scheme, ServerParameter, SourceCa, SourceUrl, SqlDatabase,
+    Day, Encoding, ExtensionName, HaMode, Locale, ParameterName, ParameterValue, Postgres,
+    PostgresRef, PublicationName, SchemaName, ServerParameter, SourceCa, SourceUrl, SqlDatabase,
     SqlEndpoint, SqlName, SqlUser,
 };
 pub use managed::{ManagedPostgres, ManagedPostgresRef};
@@ -44,7 +44,7 @@ pub(super) use common::tests;
 pub(super) use common::{
     Limits, PRIMARY, REPLICA, REST, SQL, archive, monitoring, rotation, variables_of,
 };
-pub(super) use connect::{Entrance, way_in};
+pub(super) use connect::{PrimaryProxy, client_route};
 pub(super) use patroni::proxies;
 
 /// The pin whose system libraries sort the text of a component that names no image; `None` if it runs no PostgreSQL.
@@ -59,7 +59,9 @@ pub(crate) fn collating_image(component: &dyn Component) -> Option<&'static str>
 /// The sizes of the members of a component; `None` if it runs no PostgreSQL.
 pub(super) fn sizes_of(site: &Site<'_>, name: &Name) -> Option<common::Sizes> {
     let mut all = site.described.components.iter();
-    let component: &dyn Any = all.find(|own| own.meta().name.value == *name)?.as_ref();
+    let component: &dyn Any = all
+        .find(|candidate| candidate.meta().name.value == *name)?
+        .as_ref();
     let options = (component.downcast_ref().map(Patroni::sizes))
         .or_else(|| component.downcast_ref().map(Citus::sizes))
         .or_else(|| component.downcast_ref().map(Streaming::sizes))?;
@@ -83,16 +85,16 @@ pub(super) fn rotated(pg: &PostgresRef, lowering: &Lowering<'_>) -> Option<rotat
     let members = lowering.endpoint(&pg.members())?;
     let (group, _) = members.group()?;
     match pg.scheme() {
-        Scheme::Elected => {
+        HaMode::Elected => {
             let groups = std::slice::from_ref(group);
             Some(patroni::changes::servers(groups, lowering))
         }
-        Scheme::Declared => {
+        HaMode::Declared => {
             let members = lowering.members(group).iter();
             let members = members.map(|member| member.name.clone());
             Some(streaming::changes::servers(members.collect()))
         }
-        Scheme::Managed => None,
+        HaMode::Managed => None,
     }
 }
 pub(in crate::product) use common::tls::parameters as ssl_parameters;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::component::monitoring::WrittenKind;
+use crate::component::monitoring::CustomRuleKind;
 use crate::component::{Check, Rule, View, name_of, ticked};
 use crate::literal::{Duration, Size};
 use crate::model::Settings;
@@ -130,12 +130,12 @@ fn hold(view: &View<'_>, report: &mut Report) {
     for (prometheus, declaration) in view.all::<Prometheus>() {
         let interval = prometheus.interval();
         if prometheus.federating.is_none() {
-            report.extend(held_by_components(prometheus, view));
+            report.extend(short_alert_durations(prometheus, view));
         }
-        let rules = declaration.written_rules.iter();
+        let rules = declaration.custom_rules.iter();
         for (group, rule) in rules.flat_map(|rules| rules.rules()) {
             let every = group.interval.as_ref().map_or(interval, |set| set.value);
-            let is_alert = rule.kind == WrittenKind::Alert;
+            let is_alert = rule.kind == CustomRuleKind::Alert;
             let hold = rule.hold.as_ref().filter(|_| is_alert);
             let Some(hold) = hold.filter(|hold| is_short(hold.value, every)) else {
                 continue;
@@ -151,7 +151,7 @@ fn hold(view: &View<'_>, report: &mut Report) {
 }
 
 /// Reports the alerts of components whose `for` is too short for the interval.
-fn held_by_components(prometheus: &Prometheus, view: &View<'_>) -> Option<Diagnostic> {
+fn short_alert_durations(prometheus: &Prometheus, view: &View<'_>) -> Option<Diagnostic> {
     let interval = prometheus.interval();
     let alerts = view
         .declarations()

@@ -31,15 +31,15 @@ pub(super) fn rules(service: &Name, lowering: &Lowering<'_>) -> Option<RuleGroup
     let wanted = lowering.members(service).len();
     let series = format!(r#"prometheus_sd_discovered_targets{{config="{service}.ready"}}"#);
     let ready = format!(r#"label_replace(max({series}), "service", "{service}", "", "")"#);
-    let alert = |name: &'static str, severity, minutes, least: usize| {
+    let alert = |name: &'static str, severity, minutes, min: usize| {
         Alert::new(
             name,
             severity,
             Duration::minutes(minutes),
-            format!("{ready} < {least}"),
+            format!("{ready} < {min}"),
         )
         .fires(&[(&series, "0x60")], &[("service", service.as_str())])
-        .silent(&[(&series, &format!("{least}x60"))])
+        .silent(&[(&series, &format!("{min}x60"))])
     };
     let unavailable = alert("ServiceUnavailable", Severity::Critical, 2, 1).says(
         "no instance of {{ $labels.service }} passes its readiness check",

@@ -64,7 +64,7 @@ fn discovered(metrics: &Metrics, lowering: &Lowering<'_>) -> Option<Node> {
 fn targets(metrics: &Metrics, lowering: &Lowering<'_>) -> Vec<Node> {
     let members = lowering.members(&metrics.group);
     let answering = lowering.peers(&metrics.group, &metrics.port);
-    match &metrics.asks {
+    match &metrics.probe_target {
         Some(asked) => lowering
             .members(&asked.group)
             .iter()
@@ -81,7 +81,7 @@ fn targets(metrics: &Metrics, lowering: &Lowering<'_>) -> Vec<Node> {
             .iter()
             .zip(&answering)
             .map(|(member, peer)| {
-                let subject = metrics.beside.as_ref().and_then(|group| {
+                let subject = metrics.sidecar_of.as_ref().and_then(|group| {
                     let watched = lowering.members(group);
                     watched.iter().find(|other| other.host == member.host)
                 });

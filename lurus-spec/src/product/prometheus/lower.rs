@@ -84,7 +84,7 @@ pub(super) fn lower(prometheus: &Prometheus, lowering: &Lowering<'_>) -> Vec<Wor
         published: vec![WEB.into()],
         unprivileged: Some((65_534, 65_534)),
         tries: Some(["promtool", "check", "config", "/etc/prometheus/prometheus.yml"].map(str::to_owned).to_vec()),
-        alarms: Some(vec![
+        alerts_command: Some(vec![
             "sh".into(),
             "-c".into(),
             format!(

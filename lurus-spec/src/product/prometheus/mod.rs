@@ -22,7 +22,7 @@ mod tests;
 
 use std::any::Any;
 
-use crate::component::monitoring::{Observed, Observer, RuleGroup, WrittenRules};
+use crate::component::monitoring::{CustomRules, Observer, ObserverTarget, RuleGroup};
 use crate::component::{
     Cluster, Component, Data, Declaration, Endpoint, EndpointRef, Group, Lowering, Need, Reach,
     Site, Survival, place,
@@ -33,7 +33,7 @@ use crate::localization::Words;
 use crate::model::{Described as _, Meta, RuleFile, Setting, Upgrade};
 use crate::plan::{ClientAccess, Details, Procedure, Workload};
 use crate::product::alertmanager::AlertmanagerRef;
-use crate::product::common::{never_back, probe};
+use crate::product::common::{no_downgrade, probe};
 use crate::report::Origin;
 
 pub(crate) use check::RULES;
@@ -227,13 +227,13 @@ impl Component for Prometheus {
         let alertmanager = self.sends_to(site);
         let alerting = alertmanager
             .iter()
-            .map(|to| Observed::Endpoint(to.members()));
-        let observed = alerting.chain(self.collects().then_some(Observed::Metrics));
+            .map(|to| ObserverTarget::Endpoint(to.members()));
+        let observed = alerting.chain(self.collects().then_some(ObserverTarget::Metrics));
         let sends = alertmanager.is_some();
         let files = self.rule_files.iter();
-        let observer = |sees| Observer {
+        let observer = |scope| Observer {
             group: name.clone(),
-            sees,
+            scope,
         };
         let need = |source: &Setting<PrometheusRef>| Need {
             group: name.clone(),
@@ -248,7 +248,7 @@ impl Component for Prometheus {
             needs: self.federating.iter().map(need).collect(),
             metrics: vec![monitoring::metrics(name)],
             rule_groups: vec![monitoring::rules(name, self.collects(), sends)],
-            written_rules: files.map(|file| WrittenRules::read(&file.value)).collect(),
+            custom_rules: files.map(|file| CustomRules::read(&file.value)).collect(),
             dashboards: vec![monitoring::dashboard(name)],
             observers: observed.map(observer).collect(),
             survival: vec![Survival::any(what, servers.member_names())],
@@ -262,7 +262,7 @@ impl Component for Prometheus {
     }
 
     fn upgrades(&self) -> &'static [Upgrade] {
-        const { &[never_back("prometheus")] }
+        const { &[no_downgrade("prometheus")] }
     }
 
     fn data(&self, _site: &Site<'_>) -> Option<Data> {
@@ -282,14 +282,14 @@ impl Component for Prometheus {
     }
 
     fn lower_details(&self, lowering: &Lowering<'_>, details: &mut Details) {
-        let mut own = details.about(&self.meta.name.value, Kind::Durability);
+        let mut writer = details.about(&self.meta.name.value, Kind::Durability);
         let retention = self.retention_or_default().value;
-        own.ensures(&format!("retention >= {retention}"));
-        own.ensures(&format!("size limit >= {}", self.disk_or_default().value));
-        let mut own = details.about(&self.meta.name.value, Kind::Alerting);
-        own.ensures(&format!("scrape interval <= {}", self.interval()));
+        writer.ensures(&format!("retention >= {retention}"));
+        writer.ensures(&format!("size limit >= {}", self.disk_or_default().value));
+        let mut writer = details.about(&self.meta.name.value, Kind::Alerting);
+        writer.ensures(&format!("scrape interval <= {}", self.interval()));
         if self.sends_to(&lowering.site).is_some() {
-            own.ensures("that its alerts reach an Alertmanager");
+            writer.ensures("that its alerts reach an Alertmanager");
         }
     }
 

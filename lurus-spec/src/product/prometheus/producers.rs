@@ -2,13 +2,13 @@
 
 use crate::component::Declaration;
 use crate::component::monitoring::{Alert, RuleGroup};
-use crate::plan::{ClientProbe, Comparison, Content, EXIT_STATUS, Probe};
+use crate::plan::{ClientProbe, Content, DriftCheck, EXIT_STATUS, Probe};
 
 const TEXT_FILES: &str = "node_textfile_mtime_seconds";
 
 const OF_TIMERS: [&str; 9] = [
     ClientProbe::SERIES,
-    Comparison::SERIES,
+    DriftCheck::SERIES,
     Content::EXPIRY,
     EXIT_STATUS,
     Probe::RESTARTS,
@@ -22,7 +22,7 @@ const OF_TIMERS: [&str; 9] = [
 pub(super) fn without_timers(declaration: &Declaration) -> Vec<RuleGroup> {
     // Some stores export a series of the same name themselves.
     let is_exported = |series: &str| {
-        let mut catalogues = declaration.metrics.iter().map(|own| own.catalogue);
+        let mut catalogues = declaration.metrics.iter().map(|own| own.catalog);
         catalogues.any(|own| own.family(series).is_some() && own.family(TEXT_FILES).is_none())
     };
     let can_fire = |alert: &Alert| {

@@ -8,7 +8,7 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use crate::component::Lowering;
-use crate::component::monitoring::{Alert, Proof, RuleGroup};
+use crate::component::monitoring::{Alert, AlertTest, RuleGroup};
 use crate::literal::Name;
 use crate::plan::Body;
 use crate::product::prometheus::{Prometheus, instances, monitoring, producers};
@@ -18,7 +18,7 @@ use crate::yaml::{Node, map, seq};
 pub(super) const TESTS: &str = "promtool.tests.yml";
 
 /// Groups of rules by the file that holds them, with the component that they are about.
-type Declared<'a> = BTreeMap<String, (Name, Cow<'a, [RuleGroup]>)>;
+type RuleGroupsByFile<'a> = BTreeMap<String, (Name, Cow<'a, [RuleGroup]>)>;
 
 /// Where the alerts of a component link to.
 enum Runbook {
@@ -66,9 +66,11 @@ pub(super) fn files(prometheus: &Prometheus, lowering: &Lowering<'_>) -> BTreeMa
     let of_components = linked
         .iter()
         .map(|(name, groups, runbook)| ((*name).clone(), Body::yaml(file(groups, runbook))));
-    let silent = lowering.silent_rules();
-    let own = lowering.declaration(&prometheus.meta.name.value);
-    let read = own.iter().flat_map(|own| &own.written_rules);
+    let silent = lowering.unmatched_rules();
+    let custom_rules = lowering.declaration(&prometheus.meta.name.value);
+    let read = custom_rules
+        .iter()
+        .flat_map(|custom_rules| &custom_rules.custom_rules);
     let of_team = read.filter(|rules| !rules.stem.is_empty()).map(|rules| {
         // No component can have this name.
         let name = format!("own.{}.yml", rules.stem);
@@ -83,15 +85,15 @@ pub(super) fn files(prometheus: &Prometheus, lowering: &Lowering<'_>) -> BTreeMa
 }
 
 /// The rules of components that the servers evaluate.
-fn declared<'a>(prometheus: &Prometheus, lowering: &Lowering<'a>) -> Declared<'a> {
+fn declared<'a>(prometheus: &Prometheus, lowering: &Lowering<'a>) -> RuleGroupsByFile<'a> {
     let name = &prometheus.meta.name.value;
     if prometheus.federating.is_some() {
         let own = Cow::Owned(vec![monitoring::federation(name)]);
-        return Declared::from([(format!("{name}.yml"), (name.clone(), own))]);
+        return RuleGroupsByFile::from([(format!("{name}.yml"), (name.clone(), own))]);
     }
-    let mut declared = Declared::new();
+    let mut declared = RuleGroupsByFile::new();
     for (name, declaration) in lowering.declarations() {
-        let groups = match lowering.told_by_tasks() {
+        let groups = match lowering.task_metrics_dir() {
             Some(_) => Cow::Borrowed(&declaration.rule_groups[..]),
             None => Cow::Owned(producers::without_timers(declaration)),
         };
@@ -162,7 +164,7 @@ fn tests<'a>(
     ])
 }
 
-fn test(group: &RuleGroup, alert: &Alert, proof: &Proof, runbook: &Runbook) -> Node {
+fn test(group: &RuleGroup, alert: &Alert, proof: &AlertTest, runbook: &Runbook) -> Node {
     let verb = if proof.fires.is_empty() {
         "is silent"
     } else {

@@ -1,7 +1,7 @@
 //! Tests of Prometheus.
 
 use crate::component::Cluster;
-use crate::fixture::{DATA, NODES, book, cluster, codes, file, started, with_images};
+use crate::fixture::{DATA, NODES, cluster, codes, file, runbook_text, started, with_images};
 use crate::model::{Described as _, OptionCost, RuleFile};
 use crate::product::alertmanager::Alertmanager;
 use crate::product::node_exporter::NodeExporter;
@@ -34,11 +34,11 @@ fn rules(cluster: &Cluster, of: &str) -> String {
 
 #[test]
 fn less_time_or_room_for_series_is_a_danger_to_data() {
-    let kept = |time: &str, disk: &str| {
+    let retention = |time: &str, disk: &str| {
         let cluster = watched(|prometheus| prometheus.retention(time).disk(disk));
         Record::of(&cluster)
     };
-    let changes = kept("180d", "50GiB").changes(&kept("30d", "20GiB"));
+    let changes = retention("180d", "50GiB").changes(&retention("30d", "20GiB"));
     let costs = changes
         .iter()
         .map(|change| (change.option.as_str(), change.cost));
@@ -219,15 +219,15 @@ fn the_book_speaks_of_other_servers_where_there_are_some() {
 
 #[test]
 fn no_target_down_is_an_empty_list_and_not_silence() {
-    let book = book(&watched(|prometheus| prometheus));
-    assert!(book.contains("Expect `[]`:"));
-    assert!(!book.contains("```text\n\n```"));
+    let runbook = runbook_text(&watched(|prometheus| prometheus));
+    assert!(runbook.contains("Expect `[]`:"));
+    assert!(!runbook.contains("```text\n\n```"));
 }
 
 /// Who has pinned an old server keeps its functions, and does not have those of the new one.
 #[test]
 fn an_expression_is_judged_for_the_server_that_is_pinned() {
-    let judged = |expression: &str| {
+    let validated = |expression: &str| {
         let text = format!(
             "groups:\n- name: team\n  labels: {{a: b}}\n  rules:\n  - record: job:x:y\n    expr: {expression}\n"
         );
@@ -243,9 +243,9 @@ fn an_expression_is_judged_for_the_server_that_is_pinned() {
         assert!(codes.iter().any(|code| code == "error L1106"), "{codes:?}");
         codes.iter().any(|code| code == "error L1101")
     };
-    assert!(!judged("holt_winters(up[1h], 0.5, 0.5)"));
-    assert!(judged("histogram_avg(up)"));
-    assert!(judged("up > 5m"));
+    assert!(!validated("holt_winters(up[1h], 0.5, 0.5)"));
+    assert!(validated("histogram_avg(up)"));
+    assert!(validated("up > 5m"));
 }
 
 #[test]

@@ -22,6 +22,6 @@ pub fn is_disposable(kind: &str, component: &str, member: &str) -> bool {
 }
 
 /// Whether each member has all that the component needs, so that the others can leave without any step.
-pub fn has_spare_members(kind: &str) -> bool {
+pub fn is_fully_replicated(kind: &str) -> bool {
     ["alertmanager", "caddy"].contains(&kind)
 }

@@ -7,7 +7,7 @@ use crate::literal::Name;
 use crate::model::Described as _;
 use crate::product::BUILT_IN;
 use crate::product::grafana::Grafana;
-use crate::product::rules::published_sites::Published;
+use crate::product::rules::published_sites::PublishedSite;
 use crate::report::Report;
 
 pub(super) const RULES: &[Rule] = &[EXPOSED];
@@ -36,7 +36,10 @@ fn exposed(view: &View<'_>, report: &mut Report) {
     });
     let all: Components<'_> = all.collect();
     let mut reported = BTreeSet::new();
-    for one in Published::all(view).iter().filter(|one| !one.is_private) {
+    for one in PublishedSite::all(view)
+        .iter()
+        .filter(|one| !one.is_private)
+    {
         let Some(name) = &one.site.name else {
             continue;
         };
@@ -80,7 +83,10 @@ fn without_login<'v>(
 ) -> Option<&'v Name> {
     let (component, declaration, http) = all.get(&to.component).filter(|_| seen.insert(to))?;
     let endpoint = declaration.endpoint(&to.endpoint)?;
-    let onward = endpoint.hands_on.iter().map(|way| &way.to);
+    let onward = endpoint
+        .hands_on
+        .iter()
+        .map(|onward_route| &onward_route.to);
     let onward: Vec<&EndpointRef> = onward.chain(&endpoint.behind).collect();
     if !onward.is_empty() {
         return onward

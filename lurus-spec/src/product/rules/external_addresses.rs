@@ -1,11 +1,11 @@
 //! Finds typed addresses that are meant to be outside the cluster, and lead into it.
 
 use crate::component::{Check, Rule, View, name_of};
-use crate::product::common::address::Inside;
+use crate::product::common::address::InternalDestination;
 use crate::product::{alertmanager, backups};
 use crate::report::Report;
 
-pub(super) const OWN_ADDRESS: Rule = Rule {
+pub(super) const EXTERNAL_ADDRESS: Rule = Rule {
     code: "L0230",
     ensures: "Warn if a bucket, a heartbeat or another outside system has an address of the cluster itself.",
     explain: r#"Claims assume that outside systems do not fail with the cluster. That is wrong if their address leads to one of its hosts, its
@@ -26,8 +26,8 @@ Move the system elsewhere, or describe it as a component. If the address is a tu
 
 fn check(view: &View<'_>, report: &mut Report) {
     if !view.site.development {
-        backups::own_addresses(view, &OWN_ADDRESS, report);
-        alertmanager::own_addresses(view, &OWN_ADDRESS, report);
+        backups::check_external_addresses(view, &EXTERNAL_ADDRESS, report);
+        alertmanager::check_external_addresses(view, &EXTERNAL_ADDRESS, report);
         dependencies(view, report);
     }
 }
@@ -50,11 +50,11 @@ fn dependencies(view: &View<'_>, report: &mut Report) {
         let places = settings.iter().map(|set| {
             let address = set.value.trim_start_matches("http://");
             let address = address.split([':', ' ']).next()?;
-            Inside::of(view, address)
+            InternalDestination::of(view, address)
         });
-        let places: Vec<Option<Inside<'_>>> = places.collect();
+        let places: Vec<Option<InternalDestination<'_>>> = places.collect();
         for (set, place) in settings.iter().zip(&places) {
-            let Some(inside @ Inside::Host(host)) = place else {
+            let Some(inside @ InternalDestination::Host(host)) = place else {
                 continue;
             };
             let is_minority = || 2 * places.iter().filter(|it| *it == place).count() < places.len();
@@ -62,7 +62,7 @@ fn dependencies(view: &View<'_>, report: &mut Report) {
                 continue;
             }
             report.push(
-                OWN_ADDRESS
+                EXTERNAL_ADDRESS
                     .warning(format!(
                         "`{name}` depends on a system that fails with {host}"
                     ))

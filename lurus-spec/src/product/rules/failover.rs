@@ -5,7 +5,7 @@
 
 use std::any::Any;
 
-use crate::component::{Component, Declaration, Pause, Promotion, Site};
+use crate::component::{Component, Declaration, FailoverTime, Promotion, Site};
 use crate::product::consul::Consul;
 use crate::product::etcd::Etcd;
 use crate::product::haproxy::HaProxy;
@@ -15,7 +15,7 @@ use crate::product::redis::{Redis, RedisCluster};
 use crate::product::vip::Vip;
 
 /// `None` if the component has no failover that Lurus knows.
-pub(crate) fn pause_of(component: &dyn Component, site: &Site<'_>) -> Option<Pause> {
+pub(crate) fn pause_of(component: &dyn Component, site: &Site<'_>) -> Option<FailoverTime> {
     let any: &dyn Any = component;
     if let Some(haproxy) = any.downcast_ref::<HaProxy>() {
         return haproxy.pause(site);

@@ -5,12 +5,12 @@ mod secret;
 
 use std::any::Any;
 
-use crate::component::{Component, FreeText, Rule, TextPlace, View};
+use crate::component::{Component, FreeText, Rule, TextLocation, View};
 use crate::product::alertmanager::Alertmanager;
 use crate::product::grafana::Grafana;
 use crate::product::service::Service;
 
-pub(super) const RULES: &[Rule] = &[secret::PLAIN_SECRET, formatted::FORMATTED];
+pub(super) const RULES: &[Rule] = &[secret::PLAINTEXT_SECRET, formatted::FORMATTED];
 
 /// Every text of the description, with its component.
 fn texts<'v>(view: &View<'v>) -> impl Iterator<Item = (&'v dyn Component, FreeText)> {
@@ -29,13 +29,13 @@ fn texts_of(component: &dyn Component) -> Vec<FreeText> {
     let values = component.values();
     let mut texts = Vec::new();
     for set in component.settings() {
-        let place = || TextPlace::Option(set.option);
+        let place = || TextLocation::Option(set.option);
         // A setting prints its values as `format!` would, so they are read apart from the rest.
         let mut rest = set.value.clone();
         for value in &values {
             let printed = value.to_string();
             if printed.contains('{') && set.value.contains(&printed) {
-                rest = rest.replace(&printed, &FreeText::HOLE.to_string());
+                rest = rest.replace(&printed, &FreeText::PLACEHOLDER.to_string());
                 texts.push(FreeText::new(place(), *value, &set.origin));
             }
         }

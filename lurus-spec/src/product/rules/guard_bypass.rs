@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::component::{Check, EndpointRef, HttpRoute, Rule, View, name_of};
 use crate::product::nginx::RouteAccess;
-use crate::product::rules::published_sites::{Published, begins};
+use crate::product::rules::published_sites::{PublishedSite, has_prefix};
 use crate::report::{Diagnostic, Report};
 
 pub(super) const RULES: &[Rule] = &[SECOND_NAME];
@@ -27,14 +27,14 @@ A guard on a virtual host that routes `/` to the service protects that name only
 
 /// A path that one site keeps from some clients, or from all.
 struct Guard<'a> {
-    site: &'a Published<'a>,
+    site: &'a PublishedSite<'a>,
     path: &'a str,
     /// `None` if it is denied.
     route: Option<(&'a HttpRoute, &'a RouteAccess)>,
 }
 
 fn second_name(view: &View<'_>, report: &mut Report) {
-    let sites = Published::all(view);
+    let sites = PublishedSite::all(view);
     let inner = Vec::from_iter(sites.iter().filter(|one| one.site.name.is_none()));
     // Nothing changes between two of these.
     let mut paths: BTreeSet<&str> = BTreeSet::new();
@@ -46,7 +46,7 @@ fn second_name(view: &View<'_>, report: &mut Report) {
         let below = paths
             .iter()
             .copied()
-            .filter(|path| begins(path, guard.path));
+            .filter(|path| has_prefix(path, guard.path));
         for path in std::iter::once(guard.path).chain(below) {
             let guarded = format!("{}{}", guard.path, &path[guard.path.len()..]);
             let services = guard.services(&guarded, &inner);
@@ -63,7 +63,7 @@ fn second_name(view: &View<'_>, report: &mut Report) {
                 for (route, access) in other.candidates(path) {
                     if let Some(service) = answering(&route.to, path, &inner)
                         && services.contains(&service)
-                        && !guard.is_kept_by(route, access)
+                        && !guard.is_enforced_by(route, access)
                         && reported.insert((at, route.paths(), guard.path))
                     {
                         report.push(guard.finding(other, route, path, service));
@@ -74,7 +74,7 @@ fn second_name(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn guards<'a>(site: &'a Published<'a>, inner: &[&'a Published<'a>]) -> Vec<Guard<'a>> {
+fn guards<'a>(site: &'a PublishedSite<'a>, inner: &[&'a PublishedSite<'a>]) -> Vec<Guard<'a>> {
     let has_whole_service = |route: &HttpRoute| {
         let service = answering(&route.to, &route.path, inner);
         let root = site.route("/");
@@ -85,7 +85,7 @@ fn guards<'a>(site: &'a Published<'a>, inner: &[&'a Published<'a>]) -> Vec<Guard
     let guarded = site.routes().filter(|(route, access)| {
         access.is_guarded() && !(access.is_site_wide && has_whole_service(route))
     });
-    let guarded = guarded.map(|both| (beginning(both.0, both.1), Some(both)));
+    let guarded = guarded.map(|both| (path_prefix(both.0, both.1), Some(both)));
     let denied = site.site.denied.iter().map(|path| (path.as_str(), None));
     let all = guarded.chain(denied);
     all.map(|(path, route)| Guard { site, path, route })
@@ -93,7 +93,7 @@ fn guards<'a>(site: &'a Published<'a>, inner: &[&'a Published<'a>]) -> Vec<Guard
 }
 
 /// The beginning of the paths to which these rules of a route apply.
-fn beginning<'a>(route: &'a HttpRoute, access: &'a RouteAccess) -> &'a str {
+fn path_prefix<'a>(route: &'a HttpRoute, access: &'a RouteAccess) -> &'a str {
     std::cmp::max_by_key(&route.path, &access.taken_from, |path| path.len())
 }
 
@@ -101,7 +101,7 @@ fn beginning<'a>(route: &'a HttpRoute, access: &'a RouteAccess) -> &'a str {
 fn answering<'a>(
     mut to: &'a EndpointRef,
     path: &str,
-    inner: &[&'a Published<'a>],
+    inner: &[&'a PublishedSite<'a>],
 ) -> Option<&'a EndpointRef> {
     // Another rule reports proxies that form a circle.
     for _ in 0..=inner.len() {
@@ -116,7 +116,7 @@ fn answering<'a>(
 
 impl<'a> Guard<'a> {
     /// The services whose path this guards; none if a longer route decides about it.
-    fn services(&self, path: &str, inner: &[&'a Published<'a>]) -> Vec<&'a EndpointRef> {
+    fn services(&self, path: &str, inner: &[&'a PublishedSite<'a>]) -> Vec<&'a EndpointRef> {
         let routes = self.site.candidates(path).into_iter();
         let own = routes
             .filter(|(_, access)| self.route.is_none_or(|(_, own)| std::ptr::eq(own, *access)));
@@ -124,9 +124,9 @@ impl<'a> Guard<'a> {
             .collect()
     }
 
-    fn is_kept_by(&self, route: &HttpRoute, access: &RouteAccess) -> bool {
-        let is_about_it = begins(&format!("{}/", beginning(route, access)), self.path);
-        (is_about_it && access.is_stated)
+    fn is_enforced_by(&self, route: &HttpRoute, access: &RouteAccess) -> bool {
+        let is_about_it = has_prefix(&format!("{}/", path_prefix(route, access)), self.path);
+        (is_about_it && access.is_explicit)
             || match self.route {
                 Some((_, own)) => own.admits_all_of(access),
                 None => access.has_login_or_list(),
@@ -135,12 +135,12 @@ impl<'a> Guard<'a> {
 
     fn finding(
         &self,
-        other: &Published<'_>,
+        other: &PublishedSite<'_>,
         route: &HttpRoute,
         path: &str,
         service: &EndpointRef,
     ) -> Diagnostic {
-        let name = |one: &Published<'_>| match &one.site.name {
+        let name = |one: &PublishedSite<'_>| match &one.site.name {
             Some(name) => name.to_string(),
             None => format!("`{}`", name_of(one.proxy)),
         };

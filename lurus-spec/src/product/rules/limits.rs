@@ -123,7 +123,7 @@ fn too_many(subject: &str, limit: usize, what: &str, origin: &Origin) -> Diagnos
         .error(format!("{subject} has more than {limit} {what}"))
         .primary(origin.clone(), "the limit is exceeded here")
         .help("check the loop that adds them, or divide them among several components or clusters")
-        .hiding_lines()
+        .redacted()
 }
 
 fn too_large(subject: &str, bytes: usize, limit: usize, origin: &Origin) -> Diagnostic {
@@ -132,5 +132,5 @@ fn too_large(subject: &str, bytes: usize, limit: usize, origin: &Origin) -> Diag
         .error(format!("{subject} is larger than {limit}"))
         .primary(origin.clone(), format!("it comes to {bytes} bytes"))
         .help("check that this is the intended text; put large files into the image")
-        .hiding_lines()
+        .redacted()
 }

@@ -19,5 +19,5 @@ pub(super) fn all() -> impl Iterator<Item = &'static Rule> {
         .chain(free_text::RULES)
         .chain(exposed_endpoints::RULES)
         .chain(guard_bypass::RULES)
-        .chain(&[external_addresses::OWN_ADDRESS])
+        .chain(&[external_addresses::EXTERNAL_ADDRESS])
 }

@@ -5,7 +5,7 @@ use std::any::Any;
 use crate::component::{Component, Declaration, EndpointRef, HttpRoute, HttpSite, View, name_of};
 use crate::product::nginx::{Nginx, RouteAccess};
 
-pub(super) struct Published<'v> {
+pub(super) struct PublishedSite<'v> {
     pub(super) proxy: &'v dyn Component,
     pub(super) site: HttpSite,
     /// In the order of the site's routes.
@@ -14,7 +14,7 @@ pub(super) struct Published<'v> {
     pub(super) is_private: bool,
 }
 
-impl<'v> Published<'v> {
+impl<'v> PublishedSite<'v> {
     pub(super) fn all(view: &'v View<'_>) -> Vec<Self> {
         let mut all = Vec::new();
         for (proxy, declaration) in &view.declared {
@@ -62,7 +62,7 @@ impl<'v> Published<'v> {
 
     pub(super) fn denies(&self, path: &str) -> bool {
         let mut denied = self.site.denied.iter();
-        denied.any(|beginning| begins(path, beginning))
+        denied.any(|beginning| has_prefix(path, beginning))
     }
 
     /// Whether it serves the requests that other proxies send to an endpoint.
@@ -72,7 +72,7 @@ impl<'v> Published<'v> {
 }
 
 /// Whether a path begins so for a router that ignores case.
-pub(super) fn begins(path: &str, beginning: &str) -> bool {
+pub(super) fn has_prefix(path: &str, beginning: &str) -> bool {
     let own = path.get(..beginning.len());
     own.is_some_and(|own| own.eq_ignore_ascii_case(beginning))
 }

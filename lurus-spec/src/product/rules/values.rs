@@ -9,9 +9,9 @@ use crate::literal::{Duration, Size};
 use crate::report::Report;
 
 /// The rules about values, by code.
-pub(super) const RULES: &[Rule] = &[LOAD, MEANT];
+pub(super) const RULES: &[Rule] = &[LOAD, PLAUSIBLE];
 
-const MEANT: Rule = Rule {
+const PLAUSIBLE: Rule = Rule {
     code: "L0613",
     ensures: "Ensure the value of an option does what it seems to say.",
     explain: r"Many programs read 0 as no limit, as their own default, or as an error that keeps them from starting.
@@ -21,7 +21,7 @@ the program itself: a memory limit that gets it OOM-killed on startup, or a time
 The finding says how the program interprets the value, and what to write. If you leave the option out, its default
 works.",
     source: "the manuals and sources of the programs; `values.tsv` beside this rule has each value",
-    check: Check::Described(meant),
+    check: Check::Described(check_plausible),
 };
 
 const LOAD: Rule = Rule {
@@ -49,11 +49,11 @@ struct Value {
     /// The kinds of components, with commas between them.
     kinds: &'static str,
     option: &'static str,
-    /// The values, in the notation that [`fits`] reads.
+    /// The values, in the notation that [`matches_range`] reads.
     values: &'static str,
     /// What happens, with `{}` for the name of the component.
     title: &'static str,
-    why: &'static str,
+    reason: &'static str,
     /// What to type.
     help: &'static str,
 }
@@ -62,7 +62,7 @@ impl Value {
     /// A row of the file. `None` for its first line.
     fn read(row: &'static str) -> Option<Self> {
         let cells: Vec<&str> = row.split('\t').collect();
-        let [level, kinds, option, values, title, why, help] = cells[..] else {
+        let [level, kinds, option, values, title, reason, help] = cells[..] else {
             return None;
         };
         Some(Self {
@@ -71,7 +71,7 @@ impl Value {
             option,
             values,
             title,
-            why,
+            reason,
             help,
         })
     }
@@ -81,12 +81,12 @@ impl Value {
 fn found(kind: &str, option: &str, value: &str) -> Option<&'static Value> {
     VALUES.iter().find(|known| {
         let mut kinds = known.kinds.split(',');
-        known.option == option && kinds.any(|of| of == kind) && fits(known.values, value)
+        known.option == option && kinds.any(|of| of == kind) && matches_range(known.values, value)
     })
 }
 
 /// Whether a value is one of these: `0B`, `<1s`, `>65535`, or `1s..1m` without the last one.
-fn fits(values: &str, value: &str) -> bool {
+fn matches_range(values: &str, value: &str) -> bool {
     let Some(value) = amount(value) else {
         return false;
     };
@@ -111,7 +111,7 @@ fn amount(text: &str) -> Option<u64> {
     text.parse().ok().or_else(time).or_else(size)
 }
 
-fn meant(view: &View<'_>, report: &mut Report) {
+fn check_plausible(view: &View<'_>, report: &mut Report) {
     for (component, _) in &view.declared {
         for set in component.settings() {
             let Some(known) = found(component.kind(), set.option, &set.value) else {
@@ -120,10 +120,10 @@ fn meant(view: &View<'_>, report: &mut Report) {
             let name = format!("`{}`", name_of(*component));
             let title = known.title.replace("{}", &name);
             let finding = match known.is_error {
-                true => MEANT.error(title),
-                false => MEANT.warning(title),
+                true => PLAUSIBLE.error(title),
+                false => PLAUSIBLE.warning(title),
             };
-            report.push(finding.primary(set.origin, known.why).help(known.help));
+            report.push(finding.primary(set.origin, known.reason).help(known.help));
         }
     }
 }
@@ -143,13 +143,13 @@ fn load(view: &View<'_>, report: &mut Report) {
         };
         let name = name_of(*component);
         let settings = component.settings();
-        let said = settings.iter().find(|set| set.option == *option);
+        let declared = settings.iter().find(|set| set.option == *option);
         let group = declaration.group(name);
         let member = group.and_then(|group| group.members.first());
-        let (Some(said), Some(member)) = (said, member) else {
+        let (Some(declared), Some(member)) = (declared, member) else {
             continue;
         };
-        let needed = each.saturating_mul(said.value.parse().unwrap_or_default());
+        let needed = each.saturating_mul(declared.value.parse().unwrap_or_default());
         if needed <= member.memory {
             continue;
         }
@@ -159,8 +159,8 @@ fn load(view: &View<'_>, report: &mut Report) {
                 "`{name}` accepts more connections than it has memory for"
             ))
             .primary(
-                said.origin.clone(),
-                format!("{} connections may take {needed}", said.value),
+                declared.origin.clone(),
+                format!("{} connections may take {needed}", declared.value),
             )
             .note(format!("the memory limit of `{name}` is {}", member.memory))
             .help(format!(

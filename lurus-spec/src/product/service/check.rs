@@ -9,15 +9,15 @@ use crate::plan::{PortName, Text};
 use crate::product::service::literal_address::LITERAL_ADDRESS;
 use crate::product::service::public::PUBLIC;
 use crate::product::service::volume::VOLUMES;
-use crate::product::service::{MOST_REPLICAS, RedisClient, Service};
+use crate::product::service::{MAX_REPLICAS, RedisClient, Service};
 use crate::report::{Origin, Report, nearest};
 
 /// The rules of services, by code.
 pub(crate) const RULES: &[Rule] = &[
-    SPEAKS,
+    PROTOCOL,
     ONCE,
     PORTS,
-    APART,
+    DISTINCT_PORTS,
     DRAIN,
     super::pools::POOLS,
     super::pools::OPTIONS,
@@ -36,7 +36,7 @@ pub(crate) const RULES: &[Rule] = &[
     super::container_check::HOST_ACCESS,
 ];
 
-const SPEAKS: Rule = Rule {
+const PROTOCOL: Rule = Rule {
     code: "L1211",
     ensures: "Ensure a service connects to the kind of Redis that its client library supports.",
     explain: r#"A Redis Cluster and a single Redis use different protocols. A client for a single server sends every command to the one
@@ -51,7 +51,7 @@ works without Redis:
     let cache = cluster.add(Redis::new("cache").on(hosts.take(1)));
     cluster.add(Service::new("new-api", …).speaks(RedisClient::Single).env("REDIS_CONN_STRING", cache.url()));"#,
     source: "Redis Cluster specification, MOVED redirection; QuantumNous/new-api, common/redis.go: redis.ParseURL(REDIS_CONN_STRING)",
-    check: Check::Described(speaks),
+    check: Check::Described(check_protocol),
 };
 
 const ONCE: Rule = Rule {
@@ -79,7 +79,7 @@ Without an HTTP readiness check they have nothing to run: write `ProbeTool::comm
     check: Check::Described(ports),
 };
 
-const APART: Rule = Rule {
+const DISTINCT_PORTS: Rule = Rule {
     code: "L1215",
     ensures: "Ensure all instances of a service on one host can listen on their ports.",
     explain: r#"The k-th instance on a host listens on the service's port plus k − 1. Instances share the network of their host. If two of
@@ -97,7 +97,7 @@ numbers that follow:
 A singleton has one instance, so `.replicas(2)` contradicts it. `.replicas(0)` is refused too: to remove a service, leave it
 out of the cluster."#,
     source: "the meaning of a port: two processes cannot share a port of one host",
-    check: Check::Described(apart),
+    check: Check::Described(check_distinct_ports),
 };
 
 const DRAIN: Rule = Rule {
@@ -125,7 +125,7 @@ to serve requests, describe it twice: once with a port, and once with a schedule
     check: Check::Described(runs),
 };
 
-fn speaks(view: &View<'_>, report: &mut Report) {
+fn check_protocol(view: &View<'_>, report: &mut Report) {
     let declared = view.by_name();
     for (service, _) in view.all::<Service>() {
         let Some(client) = &service.speaks else {
@@ -149,7 +149,7 @@ fn speaks(view: &View<'_>, report: &mut Report) {
                 (RedisClient::Single | RedisClient::Cluster, _) => continue,
             };
             report.push(
-                SPEAKS
+                PROTOCOL
                     .error(format!("`{name}` cannot use `{store}`, which is {is}"))
                     .primary(need.origin.clone(), format!("connects to {is}"))
                     .secondary(client.origin.clone(), supports)
@@ -273,7 +273,7 @@ fn ports(view: &View<'_>, report: &mut Report) {
             missing("`.fixed_port`", Some(value.name), origin);
         }
         for Setting { value, origin } in &service.variables {
-            for port in own_ports(&value.value) {
+            for port in instance_ports(&value.value) {
                 missing(
                     &format!("the variable `{}`", value.name),
                     Some(port),
@@ -282,12 +282,12 @@ fn ports(view: &View<'_>, report: &mut Report) {
             }
         }
         for (value, origin) in service.file_values() {
-            for port in own_ports(value) {
+            for port in instance_ports(value) {
                 missing("a file", Some(port), origin);
             }
         }
         for (option, words, origin) in service.commands() {
-            for port in words.iter().flat_map(own_ports) {
+            for port in words.iter().flat_map(instance_ports) {
                 missing(&format!("`.{option}`"), Some(port), origin);
             }
         }
@@ -313,7 +313,7 @@ fn ports(view: &View<'_>, report: &mut Report) {
 }
 
 /// Names of the ports whose own number a value gives to an instance.
-fn own_ports(value: &Value) -> impl Iterator<Item = &str> {
+fn instance_ports(value: &Value) -> impl Iterator<Item = &str> {
     value.parts().iter().filter_map(|part| {
         let Part::Own(Own::Port(port)) = part else {
             return None;
@@ -322,22 +322,24 @@ fn own_ports(value: &Value) -> impl Iterator<Item = &str> {
     })
 }
 
-fn apart(view: &View<'_>, report: &mut Report) {
+fn check_distinct_ports(view: &View<'_>, report: &mut Report) {
     for (service, declaration) in view.all::<Service>() {
         let name = name_of(service);
         if let Some(replicas) = &service.replicas {
             if replicas.value == 0 {
                 report.push(
-                    APART
+                    DISTINCT_PORTS
                         .error(format!("`{name}` has no instances"))
                         .primary(replicas.origin.clone(), "zero instances on each host")
                         .help("write `.replicas(1)`, or leave the service out of the cluster"),
                 );
             }
-            if replicas.value > MOST_REPLICAS {
+            if replicas.value > MAX_REPLICAS {
                 let title = format!("`{name}` has too many instances on each host");
-                let why = format!("a host can have at most {MOST_REPLICAS}");
-                let finding = APART.error(title).primary(replicas.origin.clone(), why);
+                let why = format!("a host can have at most {MAX_REPLICAS}");
+                let finding = DISTINCT_PORTS
+                    .error(title)
+                    .primary(replicas.origin.clone(), why);
                 report
                     .push(finding.help("write a lower number, and name more hosts in `.on([…])`"));
             }
@@ -347,7 +349,7 @@ fn apart(view: &View<'_>, report: &mut Report) {
                 let title =
                     format!("`{name}` is a singleton but has {count} instances on each host");
                 report.push(
-                    APART
+                    DISTINCT_PORTS
                         .error(title)
                         .primary(replicas.origin.clone(), "several instances on each host")
                         .primary(singleton.origin.clone(), one)
@@ -363,11 +365,13 @@ fn apart(view: &View<'_>, report: &mut Report) {
         });
         if let Some((member, port, why)) = refused {
             let title = format!("`{}` has no valid `{}` port", member.name, port.name);
-            let finding = APART.error(title).primary(port.origin.clone(), why.clone());
+            let finding = DISTINCT_PORTS
+                .error(title)
+                .primary(port.origin.clone(), why.clone());
             report.push(finding.help("choose a lower port, or fewer instances on a host"));
         }
-        for (value, origin) in service.placed_values() {
-            let told = own_ports(value);
+        for (value, origin) in service.located_values() {
+            let told = instance_ports(value);
             let fixed = |told: &str| {
                 let mut fixed = service.fixed_ports.iter();
                 fixed.find(|set| set.value.name == told)
@@ -376,7 +380,7 @@ fn apart(view: &View<'_>, report: &mut Report) {
                 let passes = "passes the port at which others reach the service";
                 let listens = "the program always listens on this port";
                 report.push(
-                    APART
+                    DISTINCT_PORTS
                         .error(format!("`{name}` is given a port number that it ignores"))
                         .primary(origin.clone(), passes)
                         .primary(port.origin.clone(), listens)
@@ -388,14 +392,14 @@ fn apart(view: &View<'_>, report: &mut Report) {
             continue;
         };
         let untold = service.ports.iter().filter(|set| {
-            let mut told = service.startup_values().flat_map(own_ports);
+            let mut told = service.startup_values().flat_map(instance_ports);
             service.fixed(set.value.name).is_none() && !told.any(|told| told == set.value.name)
         });
         for Setting { value, origin } in untold {
             let (port, number) = (value.name, value.port);
             let second = "the second instance on a host would listen on the port of the first";
             report.push(
-                APART
+                DISTINCT_PORTS
                     .error(format!(
                         "instances of `{name}` on one host would all use the same `{port}` port"
                     ))
@@ -412,7 +416,7 @@ fn apart(view: &View<'_>, report: &mut Report) {
 
 fn drains(view: &View<'_>, report: &mut Report) {
     for (service, _) in view.all::<Service>() {
-        let (longest, said) = service.longest_request();
+        let (longest, said) = service.request_timeout();
         let Some(drain) = service.drain.as_ref().filter(|set| set.value < longest) else {
             continue;
         };

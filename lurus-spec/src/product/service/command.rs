@@ -77,7 +77,7 @@ impl Service {
     #[track_caller]
     #[must_use = "a setter returns the component that it changed"]
     pub fn entrypoint<T: IntoValue>(mut self, words: impl Arguments<T>) -> Self {
-        self.entrypoint = self.words("entrypoint", words, unfit_entrypoint);
+        self.entrypoint = self.words("entrypoint", words, entrypoint_error);
         self
     }
 
@@ -87,7 +87,7 @@ impl Service {
     #[track_caller]
     #[must_use = "a setter returns the component that it changed"]
     pub fn migrate_entrypoint<T: IntoValue>(mut self, words: impl Arguments<T>) -> Self {
-        self.migrate_entrypoint = self.words("migrate_entrypoint", words, unfit_entrypoint);
+        self.migrate_entrypoint = self.words("migrate_entrypoint", words, entrypoint_error);
         self
     }
 
@@ -96,22 +96,19 @@ impl Service {
     fn words<T: IntoValue>(
         &mut self,
         option: &'static str,
-        words: impl Arguments<T>,
+        args: impl Arguments<T>,
         unfit: impl Fn(&[Value]) -> Option<&'static str>,
     ) -> Option<Setting<WordList>> {
         const PRIVATE: &str = "a word has characters of a Unicode private use area; leave them out";
         let origin = Origin::caller();
-        let words = Vec::from_iter(words.arguments().map(IntoValue::into_value));
-        let has_tokens = words
-            .iter()
-            .flat_map(Value::texts)
-            .any(has_token_characters);
-        let words = match unfit(&words).or(has_tokens.then_some(PRIVATE)) {
-            Some(why) => refused(&words.first().map_or_default(outline), why),
-            None => Input::Valid(WordList(words)),
+        let args = Vec::from_iter(args.arguments().map(IntoValue::into_value));
+        let has_tokens = args.iter().flat_map(Value::texts).any(has_token_characters);
+        let args = match unfit(&args).or(has_tokens.then_some(PRIVATE)) {
+            Some(why) => refused(&args.first().map_or_default(outline), why),
+            None => Input::Valid(WordList(args)),
         };
-        let words = self.meta.accept(option, words, &origin)?;
-        Some(Setting::new(words, origin))
+        let args = self.meta.accept(option, args, &origin)?;
+        Some(Setting::new(args, origin))
     }
 
     /// The words of each option that takes a command.
@@ -128,7 +125,7 @@ impl Service {
             Some((option, &value.0[..], origin))
         });
         let probe = self.probe_with.iter().filter_map(|set| match &set.value {
-            ProbeTool::Command(words) => Some(("probe_with", &words[..], &set.origin)),
+            ProbeTool::Command(args) => Some(("probe_with", &args[..], &set.origin)),
             ProbeTool::Wget | ProbeTool::Curl => None,
         });
         lists.chain(probe)
@@ -152,8 +149,8 @@ impl Service {
     }
 
     pub(super) fn entrypoint_of_migration(&self) -> Option<&Setting<WordList>> {
-        let own = self.migrate_entrypoint.as_ref();
-        own.or(self.entrypoint.as_ref())
+        let custom_entrypoint = self.migrate_entrypoint.as_ref();
+        custom_entrypoint.or(self.entrypoint.as_ref())
     }
 }
 
@@ -162,13 +159,13 @@ pub(super) fn resolved(
     command: Option<&Setting<WordList>>,
     resolve: impl FnMut(&Value) -> Text,
 ) -> Vec<Text> {
-    let words = command.into_iter().flat_map(|set| &set.value.0);
-    words.map(resolve).collect()
+    let args = command.into_iter().flat_map(|set| &set.value.0);
+    args.map(resolve).collect()
 }
 
-fn unfit_entrypoint(words: &[Value]) -> Option<&'static str> {
-    let mut texts = words.iter().flat_map(Value::texts);
-    if words.first().is_none_or(|word| outline(word).is_empty()) {
+fn entrypoint_error(args: &[Value]) -> Option<&'static str> {
+    let mut texts = args.iter().flat_map(Value::texts);
+    if args.first().is_none_or(|word| outline(word).is_empty()) {
         Some(
             "it names no program; to bypass the image's entrypoint, write the first word of the command here",
         )
@@ -190,14 +187,14 @@ fn outline(word: &Value) -> String {
 }
 
 /// The words of a command as one value, for the rules that read text.
-pub(super) fn joined(words: &[Value]) -> Value {
-    let line = words.iter().cloned().reduce(|line, word| line + " " + word);
+pub(super) fn joined(args: &[Value]) -> Value {
+    let line = args.iter().cloned().reduce(|line, word| line + " " + word);
     line.unwrap_or_default()
 }
 
 /// Records a command in `settings.txt`.
-pub(super) fn record(leaves: &mut Leaves, field: &str, words: &[Value]) {
-    leaves.command(field, &Vec::from_iter(words.iter().map(Value::in_full)));
+pub(super) fn record(leaves: &mut Leaves, field: &str, args: &[Value]) {
+    leaves.command(field, &Vec::from_iter(args.iter().map(Value::in_full)));
 }
 
 impl fmt::Display for WordList {

@@ -222,7 +222,9 @@ impl Service {
             groups: self.groups.iter().map(|set| set.value).collect(),
             hostname: self.hostname.as_ref().map(|set| set.value.clone()),
             pids_limit: self.pids_limit.as_ref().map(|set| set.value),
-            scratch_sizes: sized.map(|own| (own.path.clone(), own.size)).collect(),
+            scratch_sizes: sized
+                .map(|prefix| (prefix.path.clone(), prefix.size))
+                .collect(),
             host_mounts: self.host_mounts().map(|set| set.value.clone()).collect(),
             read_only_shares: read.map(|set| set.value.path.clone()).collect(),
             disk_scratch: None,

@@ -9,7 +9,8 @@ use crate::literal::{AbsPath, EnvName, Input, SecretName};
 use crate::model::Setting;
 use crate::model::leaves::{Leaves, Nested};
 use crate::plan::{
-    Body, ConfigDir, ConfigFile, Cost, FileMount, Piece, Spelling, Symbol, Text, Whose, checked,
+    Body, ConfigDir, ConfigFile, Cost, FileMount, Piece, SecretEncoding, Symbol, SymbolSubject,
+    Text, checked,
 };
 use crate::product::service::container_check::is_within;
 use crate::product::service::placeholders::Placeholders;
@@ -90,7 +91,7 @@ impl Nested for Fill {
 
 /// The files of a service on one target.
 #[derive(Debug, Default)]
-pub(super) struct Lowered {
+pub(super) struct LoweredFiles {
     pub(super) config: Vec<ConfigDir>,
     pub(super) mounts: Vec<FileMount>,
     pub(super) secrets: BTreeMap<EnvName, Text>,
@@ -136,15 +137,15 @@ impl Service {
     }
 
     /// The values in its variables, files and commands, each with its place.
-    pub(super) fn placed_values(&self) -> impl Iterator<Item = (&Value, &Origin)> {
+    pub(super) fn located_values(&self) -> impl Iterator<Item = (&Value, &Origin)> {
         let variables = self
             .variables
             .iter()
             .map(|set| (&set.value.value, &set.origin));
         let commands = self.commands();
-        let words =
-            commands.flat_map(|(_, words, origin)| words.iter().map(move |word| (word, origin)));
-        variables.chain(self.file_values()).chain(words)
+        let args =
+            commands.flat_map(|(_, args, origin)| args.iter().map(move |word| (word, origin)));
+        variables.chain(self.file_values()).chain(args)
     }
 
     /// The values with which an instance starts: not those of the commands that run beside it.
@@ -152,8 +153,8 @@ impl Service {
         let variables = self.variables.iter().map(|set| &set.value.value);
         let files = self.file_values().map(|(value, _)| value);
         let commands = self.entrypoint.iter().chain(&self.command);
-        let words = commands.flat_map(|set| &set.value.0);
-        variables.chain(files).chain(words)
+        let args = commands.flat_map(|set| &set.value.0);
+        variables.chain(files).chain(args)
     }
 
     pub(super) fn file_values(&self) -> impl Iterator<Item = (&Value, &Origin)> {
@@ -205,18 +206,18 @@ impl Service {
         &self,
         mut resolve: impl FnMut(&Value) -> Text,
         is_given: impl Fn(&SecretName) -> bool,
-    ) -> Lowered {
+    ) -> LoweredFiles {
         let fills = self.placeholders(&mut resolve);
         let parents = self.files.iter().filter_map(|set| set.value.path.parent());
         let parents: BTreeSet<AbsPath> = parents.collect();
-        let mut lowered = Lowered::default();
+        let mut lowered = LoweredFiles::default();
         let mut directories: BTreeMap<AbsPath, Vec<ConfigFile>> = BTreeMap::new();
         for MountedFile { path, value } in self.files.iter().map(|set| &set.value) {
             let text = filled(&resolve(value), &fills);
             let has_secrets = text.secrets().next().is_some();
             let body = if has_secrets {
                 Body::Plain(template(&text, &is_given, &mut lowered.secrets))
-            } else if text.holes().next().is_some() {
+            } else if text.placeholders().next().is_some() {
                 Body::Plain(text)
             } else {
                 Body::Verbatim(text.tokens())
@@ -291,13 +292,13 @@ fn template(
         .pieces()
         .chunk_by(|one, next| is_text(one) && is_text(next));
     let pieces = runs.map(|run| {
-        let [Piece::Hole(symbol)] = run else {
+        let [Piece::Placeholder(symbol)] = run else {
             let literal = Text::from_iter(run.iter().cloned()).tokens();
             before += &literal;
             return Piece::Literal(literal.replace(FileMount::MARK, &mark("")));
         };
-        let Whose::Secret(secret, _) = symbol.whose() else {
-            return Piece::Hole(symbol.clone());
+        let SymbolSubject::Secret(secret, _) = symbol.subject() else {
+            return Piece::Placeholder(symbol.clone());
         };
         // In a file, a quote or a tag ends a URL too.
         let word = before
@@ -305,14 +306,18 @@ fn template(
             .next()
             .unwrap_or_default();
         let plain = Symbol::Secret(secret.clone());
-        let spelled = Text::from_iter([Piece::Literal(word.to_owned()), Piece::Hole(plain)])
+        let escaped = Text::from_iter([Piece::Literal(word.to_owned()), Piece::Placeholder(plain)])
             .in_urls(is_given);
-        let spelling = spelled
+        let spelling = escaped
             .secrets()
             .next()
-            .map_or(Spelling::Plain, |(_, spelling)| spelling);
+            .map_or(SecretEncoding::Plain, |(_, spelling)| spelling);
         let name = spelling.variable(secret);
-        let value = spelled.holes().cloned().map(Piece::Hole).collect();
+        let value = escaped
+            .placeholders()
+            .cloned()
+            .map(Piece::Placeholder)
+            .collect();
         secrets.insert(name.clone(), value);
         Piece::Literal(mark(name.as_str()))
     });

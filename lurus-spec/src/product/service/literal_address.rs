@@ -63,7 +63,7 @@ fn is_store(declaration: &Declaration) -> bool {
 
 /// Whether a mention in this text means the component. Files and commands have many words before a colon, and so need more evidence
 /// than the variables of a store's client.
-fn means(
+fn refers_to(
     view: &View<'_>,
     component: &dyn Component,
     declaration: &Declaration,
@@ -112,7 +112,7 @@ fn help(
         false => format!("Service::named(\"{name}\")"),
     };
     let calls_back = declaration
-        .vital()
+        .required_needs()
         .any(|need| need.endpoint.component == *reader);
     match (component.kind(), declaration.endpoints.first()) {
         ("service", _) if calls_back && declaration.endpoint("http").is_some() => {
@@ -143,13 +143,13 @@ fn literal_addresses(view: &View<'_>, report: &mut Report) {
                 .any(|set| set.value.port.get() == port)
         };
         for typed in service.texts() {
-            let (text, variable, place) = (typed.text(), typed.variable(), &typed.place);
+            let (text, variable, place) = (typed.text(), typed.variable(), &typed.location);
             let mut named = mentions(variable.unwrap_or_default(), &text);
             named
                 .retain(|(host, port)| !(LOOPBACK.contains(host) && port.is_some_and(is_own_port)));
             let found = named.into_iter().find_map(|mention| {
                 let other = others.clone().find(|(other, declaration)| {
-                    means(
+                    refers_to(
                         view,
                         *other,
                         declaration,
@@ -173,7 +173,7 @@ fn literal_addresses(view: &View<'_>, report: &mut Report) {
                     .note("the firewall has no rule for this connection, and other targets have other addresses")
                     .help(help(view, name, *other, declaration))
                     // The line may have a password, too.
-                    .hiding_lines(),
+                    .redacted(),
             );
         }
     }

@@ -5,13 +5,15 @@ use std::collections::BTreeMap;
 use crate::component::{EndpointRef, Lowering, Own, Part, Value};
 use crate::literal::EnvName;
 use crate::localization::Words;
-use crate::plan::{Container, Kind, PortName, Resources, Runs, Stop, Symbol, Text, Workload};
+use crate::plan::{Container, Kind, PortName, Resources, Stop, Symbol, TaskRuns, Text, Workload};
 use crate::product::service::command::resolved;
 use crate::product::service::{MEMORY, Service};
 use crate::yaml::{Node, map, seq};
 
 pub(super) fn is_stateless(service: &Service) -> bool {
-    let mut parts = service.placed_values().flat_map(|(value, _)| value.parts());
+    let mut parts = service
+        .located_values()
+        .flat_map(|(value, _)| value.parts());
     let has_identity = parts.any(|part| {
         matches!(
             part,
@@ -29,13 +31,13 @@ pub(super) fn lower(service: &Service, lowering: &Lowering<'_>) -> Vec<Workload>
     let name = &meta.name.value;
     let mut host_names = BTreeMap::new();
     let mut resolve = |value: &Value| service.resolve(value, lowering, &mut host_names);
-    let files = service.lowered_files(&mut resolve, |secret| lowering.is_given(secret));
+    let files = service.lowered_files(&mut resolve, |secret| lowering.is_provided(secret));
     let env: BTreeMap<EnvName, Text> = service
         .environment()
         .map(|(variable, value, _)| (variable.clone(), resolve(&value)))
         .collect();
     let runs = service.runs();
-    let summary = if let Some(Runs { schedule, .. }) = &runs {
+    let summary = if let Some(TaskRuns { schedule, .. }) = &runs {
         Words::new(
             format!("runs an application on a schedule: {schedule}"),
             format!("按计划运行一个应用：{schedule}"),
@@ -176,7 +178,7 @@ fn subject(service: &Service, value: &Value, lowering: &Lowering<'_>) -> Option<
         [Part::Password(_) | Part::PasswordOf { .. }] => "password".to_owned(),
         [Part::Inside { .. }] | [Part::Inside { .. }, Part::Text(_)] => "name".to_owned(),
         [Part::Transport { .. } | Part::IfTls { .. }] => "tls".to_owned(),
-        parts if parts.iter().any(inside) && goes_past(service, endpoint, lowering) => {
+        parts if parts.iter().any(inside) && bypasses_pooler(service, endpoint, lowering) => {
             "migration_dsn".to_owned()
         }
         parts if parts.iter().any(inside) && is_clickhouse => "owner_dsn".to_owned(),
@@ -190,7 +192,7 @@ fn subject(service: &Service, value: &Value, lowering: &Lowering<'_>) -> Option<
 
 /// Whether the service also reaches the endpoint through a connection pooler, and this value bypasses the pooler. The
 /// direct connection is for work that needs a session of its own.
-fn goes_past(service: &Service, endpoint: &EndpointRef, lowering: &Lowering<'_>) -> bool {
+fn bypasses_pooler(service: &Service, endpoint: &EndpointRef, lowering: &Lowering<'_>) -> bool {
     service.environment().any(|(_, value, _)| {
         value.endpoints().any(|other| {
             lowering

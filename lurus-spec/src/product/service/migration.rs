@@ -67,7 +67,7 @@ fn check(view: &View<'_>, report: &mut Report) {
 #[cfg(test)]
 mod tests {
     use crate::component::Cluster;
-    use crate::fixture::{NODES, book, cluster, codes, container, plan};
+    use crate::fixture::{NODES, cluster, codes, container, plan, runbook_text};
     use crate::model::ImageRef;
     use crate::product::etcd::Etcd;
     use crate::product::haproxy::HaProxy;
@@ -130,12 +130,12 @@ mod tests {
         assert!(found(by_transaction(), false));
         assert!(!found(by_transaction(), true));
         assert!(!found(PgBouncer::new("pool"), false));
-        for wrong in [
+        for invalid in [
             web().migrate_timeout("0s"),
             service("web").migrate_timeout("1h"),
         ] {
             let mut cluster = cluster();
-            cluster.add(wrong);
+            cluster.add(invalid);
             assert_eq!(codes(&cluster), ["error L1229"]);
         }
     }
@@ -144,9 +144,9 @@ mod tests {
     fn the_runbook_has_the_migration() {
         let mut cluster = cluster();
         cluster.add(web());
-        let book = book(&cluster);
+        let runbook = runbook_text(&cluster);
         for place in ["/opt/lurus/test", "generated/test/local"] {
-            assert!(book.contains(&format!("sh {place}/migrate-web.sh")));
+            assert!(runbook.contains(&format!("sh {place}/migrate-web.sh")));
         }
     }
 }

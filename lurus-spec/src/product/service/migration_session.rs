@@ -65,11 +65,11 @@ pub(super) fn findings(rule: &Rule, view: &View<'_>, service: &Service) -> Vec<D
             .help(use_primary(server)),
         );
     }
-    let lacking: Option<Vec<_>> = writable
+    let missing: Option<Vec<_>> = writable
         .iter()
         .map(|it| Some((it, lacks_owner(view, service, it)?)))
         .collect();
-    if let Some((connection, (database, owner))) = lacking.iter().flatten().next() {
+    if let Some((connection, (database, owner))) = missing.iter().flatten().next() {
         found.push(
             warning(format!("cannot create tables in `{database}`"), "only the owner of a database can change its schema")
                 .secondary(connection.origin.clone(), format!("this does not log in as `{owner}`"))

@@ -60,15 +60,15 @@ use std::collections::BTreeMap;
 
 use crate::component::monitoring::Metrics;
 use crate::component::{
-    Call, Component, Data, Declaration, Endpoint, EndpointRef, Group, GroupMember, GroupPort, Http,
-    IntoValue, Lowering, More, Need, Part, Reach, SecretDeclaration, Site, Survival, Value,
-    Whereabouts, place_on,
+    Component, Data, Declaration, Endpoint, EndpointRef, Group, GroupMember, GroupPort, Http,
+    IntoValue, Lowering, Need, OutboundConnection, Part, Reach, ScaleOut, SecretDeclaration, Site,
+    Survival, Value, Whereabouts, place_on,
 };
 use crate::literal::{AbsPath, Duration, EnvName, Input, Name, Port, Refusal, SecretName, Size};
 use crate::localization::Words;
 use crate::model::{ChangeCosts, Described as _, ImageRef, Inventory, Meta, Refused, Setting};
 use crate::plan::{
-    Details, Health, HostMount, PortName, Probe, Procedure, Runs, Schedule, Text, Workload,
+    Details, Health, HostMount, PortName, Probe, Procedure, Schedule, TaskRuns, Text, Workload,
     has_token_characters,
 };
 use crate::report::Origin;
@@ -80,8 +80,10 @@ use variable::MetricsEndpoint;
 pub(crate) use check::RULES;
 pub use command::{Arguments, WordList};
 pub use probe::{Check, ProbeTool, UrlPath};
-pub use variable::{Called, NamedPort, OwnSecret, Pool, RedisClient, Series, Variable};
-pub use volume::{OthersVolume, OwnVolume};
+pub use variable::{
+    ExternalDependency, NamedPort, Pool, RedisClient, Series, ServiceSecret, Variable,
+};
+pub use volume::{BorrowedVolume, ServiceVolume};
 
 /// A stateless application: identical instances behind a load balancer. Environment variables tell them what to connect to.
 #[derive(Component, Clone, Debug)]
@@ -229,7 +231,7 @@ pub struct Service {
         manual,
         call = r#".secret("SESSION_SECRET", "session-secret")"#
     )]
-    secrets: Vec<Setting<OwnSecret>>,
+    secrets: Vec<Setting<ServiceSecret>>,
     /// The kind of Redis that its client library supports: a single server, or a cluster whose nodes redirect clients to
     /// each other.
     #[option(default = "both", cost = "nothing", plain, values(RedisClient))]
@@ -309,7 +311,7 @@ pub struct Service {
         manual,
         call = r#".reaches("api.example.com", 443)"#
     )]
-    called: Vec<Setting<Called>>,
+    called: Vec<Setting<ExternalDependency>>,
     /// Maximum duration of a request. Everything in front of the service has to wait that long. For a service with a
     /// schedule it is the maximum duration of a run, and defaults to the time until the next run.
     #[option(default_value = "60s", cost = "recreate")]
@@ -332,7 +334,7 @@ pub struct Service {
         manual,
         call = r#".volume("uploads", "/app/uploads", "10GiB")"#
     )]
-    volumes: Vec<Setting<OwnVolume>>,
+    volumes: Vec<Setting<ServiceVolume>>,
     /// Lets all `.replicas(…)` on its host mount the same volumes, so that one serves while another is replaced. That suits uploads.
     /// Do not use it for files that only one process may open, or that two releases must not write at once, such as an embedded database.
     #[option(
@@ -349,7 +351,7 @@ pub struct Service {
         manual,
         call = r#".shares(&web, "uploads", "/app/uploads")"#
     )]
-    shared: Vec<Setting<OthersVolume>>,
+    shared: Vec<Setting<BorrowedVolume>>,
     /// A directory that the program writes to. It is a tmpfs, and empty at each start. `/tmp` is one by default. Each may hold an
     /// equal part of half the memory limit.
     #[option(each = "writes", cost = "recreate")]
@@ -385,7 +387,7 @@ pub struct Service {
         cost = "recreate",
         call = r#".shares_read_only(&web, "uploads", "/srv/uploads")"#
     )]
-    read_only_shares: Vec<Setting<OthersVolume>>,
+    read_only_shares: Vec<Setting<BorrowedVolume>>,
     /// A `VOLUME` of the image whose files may be lost. Each instance has its own, which starts with the image's files and has no backup.
     #[option(
         each = "anonymous_volume",
@@ -504,7 +506,7 @@ pub struct Service {
 const HTTP: &str = "http";
 
 /// The most instances on one host.
-const MOST_REPLICAS: u32 = 1000;
+const MAX_REPLICAS: u32 = 1000;
 
 /// The memory limit of an instance, unless the description sets one.
 const MEMORY: Size = Size::mib(256);
@@ -606,7 +608,9 @@ impl Service {
             Ok(name) => name.to_string(),
             Err(refusal) => refusal.text.clone(),
         };
-        if let Some(why) = too_long(&variable, &value).or_else(|| value.texts().find_map(unfit)) {
+        if let Some(why) =
+            too_long(&variable, &value).or_else(|| value.texts().find_map(value_error))
+        {
             self.meta.refused.push(Refused {
                 option: "env",
                 text: variable,
@@ -640,7 +644,7 @@ impl Service {
         if let (Some(name), Some(suffix)) = (name, suffix) {
             self.override_env_file(&name);
             self.secrets
-                .push(Setting::new(OwnSecret { name, suffix }, origin));
+                .push(Setting::new(ServiceSecret { name, suffix }, origin));
         }
         self
     }
@@ -666,8 +670,8 @@ impl Service {
     #[track_caller]
     fn with_metrics(mut self, port: Option<&'static str>, path: &'static str) -> Self {
         let origin = Origin::caller();
-        let given = Input::<probe::MetricsPath>::from(path);
-        if self.meta.accept("metrics", given, &origin).is_some() {
+        let input = Input::<probe::MetricsPath>::from(path);
+        if self.meta.accept("metrics", input, &origin).is_some() {
             let new = Setting::new(MetricsEndpoint { port, path }, origin);
             let help = "serve all metrics at one path";
             self.meta.set_once("metrics", &mut self.metrics, new, help);
@@ -723,7 +727,8 @@ impl Service {
         let to = self.meta.take("reaches", to.into(), &origin);
         let port = self.meta.take("reaches", port.into(), &origin);
         if let (Some(to), Some(port)) = (to, port) {
-            self.called.push(Setting::new(Called { to, port }, origin));
+            self.called
+                .push(Setting::new(ExternalDependency { to, port }, origin));
         }
         self
     }
@@ -743,7 +748,7 @@ impl Service {
     }
 
     /// The maximum duration of a request, and the place in the description that sets it.
-    pub(crate) fn longest_request(&self) -> (Duration, Origin) {
+    pub(crate) fn request_timeout(&self) -> (Duration, Origin) {
         self.timeout_or_default().into_parts()
     }
 
@@ -752,16 +757,16 @@ impl Service {
     }
 
     /// Its runs, if it has a schedule.
-    fn runs(&self) -> Option<Runs> {
+    fn runs(&self) -> Option<TaskRuns> {
         let schedule = self.schedule.as_ref()?.value.clone();
         let longest = self.timeout.as_ref().map(|set| set.value);
-        Some(Runs::new(schedule, longest))
+        Some(TaskRuns::new(schedule, longest))
     }
 
     fn per_host(&self) -> u32 {
         // Zero replicas is a finding of its own. Without members, every rule about placement would report one too. So are too many,
         // and nobody should wait for them.
-        self.replicas_or_default().value.clamp(1, MOST_REPLICAS)
+        self.replicas_or_default().value.clamp(1, MAX_REPLICAS)
     }
 
     fn drain_time(&self) -> Duration {
@@ -840,7 +845,7 @@ impl Service {
     /// Every endpoint that the service connects to, without duplicates, each with the first place that names it.
     fn needs(&self) -> Vec<Need> {
         let of_values = self
-            .placed_values()
+            .located_values()
             .flat_map(|(value, origin)| value.endpoints().map(move |endpoint| (endpoint, origin)));
         let pools = self.pools.iter();
         let of_pools = pools.map(|set| (&set.value.endpoint, &set.origin));
@@ -898,7 +903,7 @@ impl Service {
 }
 
 /// Why a variable cannot have this text; `None` if it can. The text is not repeated.
-fn unfit(text: &str) -> Option<String> {
+fn value_error(text: &str) -> Option<String> {
     if text.contains(|c: char| c.is_control() && !matches!(c, '\n' | '\t')) {
         let why = "its value has a control character other than a line feed or a tab, such as the carriage return of a Windows file; remove it";
         return Some(why.to_owned());
@@ -926,20 +931,24 @@ impl Component for Service {
     fn declare(&self, site: &Site<'_>) -> Declaration {
         let meta = &self.meta;
         let name = &meta.name.value;
-        let (what, more) = if self.schedule.is_some() {
+        let (what, scale_out) = if self.schedule.is_some() {
             let what = Words::new("the host that runs it", "运行它的主机");
-            (what, More::Never)
+            (what, ScaleOut::Never)
         } else if self.volume_settings().next().is_some() {
-            let more = More::With("keep its files in a bucket instead of a volume");
+            let scale_out = ScaleOut::With("keep its files in a bucket instead of a volume");
             (
                 Words::new("the host with its volume", "其数据卷所在的主机"),
-                more,
+                scale_out,
             )
         } else if self.is_singleton() {
-            let more = More::With("leave `.singleton()` out to run an instance on each host");
-            (Words::new("its only instance", "唯一的实例"), more)
+            let scale_out =
+                ScaleOut::With("leave `.singleton()` out to run an instance on each host");
+            (Words::new("its only instance", "唯一的实例"), scale_out)
         } else {
-            (Words::new("one instance", "任意一个实例"), More::WithHosts)
+            (
+                Words::new("one instance", "任意一个实例"),
+                ScaleOut::WithHosts,
+            )
         };
         let instances = Group {
             ready: self.ready(),
@@ -951,10 +960,12 @@ impl Component for Service {
             datagrams: self.udp.iter().map(|set| set.value.into()).collect(),
             task: self.schedule.is_some(),
             scheduled: self.schedule.is_some(),
-            more,
+            scale_out,
             ..Group::new(name.clone(), self.members(site))
         };
-        let told = self.runs().filter(|_| site.monitored && site.hosts_told);
+        let told = self
+            .runs()
+            .filter(|_| site.monitored && site.exports_host_metrics);
         let endpoints = self.ports.iter().map(|set| {
             let port = set.value.name;
             let protocol = if port == HTTP { "http" } else { "tcp" };
@@ -963,7 +974,7 @@ impl Component for Service {
                 ..Endpoint::new(port, protocol, name.clone(), port, Reach::Any)
             }
         });
-        let calls = self.called.iter().map(|set| Call {
+        let calls = self.called.iter().map(|set| OutboundConnection {
             group: name.clone(),
             to: set.value.to.clone(),
             port: set.value.port,
@@ -1028,23 +1039,23 @@ impl Component for Service {
     }
 
     fn refused(&self) -> Vec<&Refused> {
-        let own = self.meta.refused.iter();
+        let refusals = self.meta.refused.iter();
         let of_values = self.values().into_iter().flat_map(Value::refused);
         let checks = self.readiness.iter().chain(&self.liveness);
         let of_checks = checks.flat_map(|set| &set.value.refused);
-        own.chain(of_values).chain(of_checks).collect()
+        refusals.chain(of_values).chain(of_checks).collect()
     }
 
     fn data(&self, site: &Site<'_>) -> Option<Data> {
         self.files_in_volumes(site).map(Data::Files)
     }
 
-    fn comes_back_alone(&self) -> Option<Words> {
+    fn partial_restore_unit(&self) -> Option<Words> {
         (!self.volumes.is_empty()).then(|| Words::new("files", "文件"))
     }
 
     fn values(&self) -> Vec<&Value> {
-        self.placed_values().map(|(value, _)| value).collect()
+        self.located_values().map(|(value, _)| value).collect()
     }
 
     fn lower(&self, lowering: &Lowering<'_>) -> Vec<Workload> {
@@ -1052,9 +1063,9 @@ impl Component for Service {
     }
 
     fn lower_details(&self, _lowering: &Lowering<'_>, details: &mut Details) {
-        let mut own = details.about(&self.meta.name.value, crate::guarantees::Kind::Durability);
+        let mut writer = details.about(&self.meta.name.value, crate::guarantees::Kind::Durability);
         if self.is_singleton() {
-            own.ensures("at most one instance");
+            writer.ensures("at most one instance");
         }
     }
 

@@ -2,7 +2,7 @@
 
 use crate::component::monitoring::{Alert, Dashboard, Panel, RuleGroup, Severity, Unit};
 use crate::literal::{Duration, Name};
-use crate::plan::{EXIT_STATUS, Runs};
+use crate::plan::{EXIT_STATUS, TaskRuns};
 
 /// The alerts of a service with this number of instances.
 pub(super) fn rules(name: &Name, instances: usize) -> RuleGroup {
@@ -35,7 +35,7 @@ pub(super) fn rules(name: &Name, instances: usize) -> RuleGroup {
         )
         .alert(
             Alert::new(
-                format!("{}JobAbsent", words(name)),
+                format!("{}JobAbsent", pascal_case(name)),
                 Severity::Critical,
                 Duration::secs(300),
                 "absent(up{$job})",
@@ -53,11 +53,10 @@ pub(super) fn rules(name: &Name, instances: usize) -> RuleGroup {
 }
 
 /// The alerts of a service with a schedule: its last run failed, or none has succeeded for too long.
-pub(super) fn of_runs(name: &Name, runs: &Runs) -> RuleGroup {
-    let (schedule, late) = (&runs.schedule, runs.late.as_secs());
+pub(super) fn of_runs(name: &Name, runs: &TaskRuns) -> RuleGroup {
+    let (schedule, late) = (&runs.schedule, runs.overdue_after.as_secs());
     let status = format!("{EXIT_STATUS}{{task=\"$name\",instance=\"a\",host=\"h\"}}");
-    let written =
-        "node_textfile_mtime_seconds{file=\"/told/$name.prom\",instance=\"a\",host=\"h\"}";
+    let mtime = "node_textfile_mtime_seconds{file=\"/told/$name.prom\",instance=\"a\",host=\"h\"}";
     // The clock of an alert test starts at 0.
     let at = |age: u64| format!("-{age}x60");
     let (long_ago, lately) = (at(late + 1), at(late - 600));
@@ -90,17 +89,17 @@ pub(super) fn of_runs(name: &Name, runs: &Runs) -> RuleGroup {
                 format!("time() - node_textfile_mtime_seconds{{file=~\".+/$name[.]prom\"}} > {late}"),
             )
             .says(
-                format!("{name} has not succeeded for {}", runs.late),
+                format!("{name} has not succeeded for {}", runs.overdue_after),
                 format!(
                     "Its schedule is: {schedule}. Check on {{{{ $labels.host }}}} when it runs next, and whether it is paused. \
                      If a run may take longer, set `.timeout(…)`."
                 ),
             )
             .fires(
-                &[(written, &long_ago)],
+                &[(mtime, &long_ago)],
                 &[("file", "/told/$name.prom"), ("instance", "a"), ("host", "h")],
             )
-            .silent(&[(written, &lately)]),
+            .silent(&[(mtime, &lately)]),
         )
 }
 
@@ -129,7 +128,7 @@ pub(super) fn dashboard(name: &Name) -> Dashboard {
 }
 
 /// `NewApi` of `new-api`.
-fn words(name: &Name) -> String {
+fn pascal_case(name: &Name) -> String {
     let words = name.as_str().split('-').map(|word| {
         let mut letters = word.chars();
         let first = letters.next().map(|letter| letter.to_ascii_uppercase());

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::json;
 
 use crate::component::{Lowering, Peer, Value};
-use crate::plan::{PortName, Procedure, Text, runbook, runbook_words};
+use crate::plan::{PortName, Procedure, Text, quote_for_runbook, runbook};
 use crate::product::service::Service;
 use crate::product::service::command::resolved;
 
@@ -20,7 +20,7 @@ pub(super) fn operations(service: &Service, lowering: &Lowering<'_>) -> Vec<Proc
             "host": first.host,
             "schedule": runs.schedule.to_string(),
             "zone": runs.schedule.zone().to_string(),
-            "longest": runs.longest.to_string(),
+            "longest": runs.timeout.to_string(),
         });
         let (english, chinese) = (include_str!("runs.md.hbs"), include_str!("runs.zh.md.hbs"));
         return runbook(english, chinese, &data);
@@ -37,7 +37,7 @@ pub(super) fn operations(service: &Service, lowering: &Lowering<'_>) -> Vec<Proc
         peers.first().map_or_default(Peer::to_string)
     };
     let health = service.health(lowering, address, resolve);
-    let health = health.map(|health| runbook_words(health.command.iter().map(Text::tokens)));
+    let health = health.map(|health| quote_for_runbook(health.command.iter().map(Text::tokens)));
     let readiness = service.readiness.as_ref();
     let setup = service.setup.as_ref();
     let instances = lowering.members(name).iter();
@@ -55,7 +55,7 @@ pub(super) fn operations(service: &Service, lowering: &Lowering<'_>) -> Vec<Proc
         "several": !others.is_empty(),
         "readiness": readiness.map(|set| set.value.to_string()),
         "health": health,
-        "setup": setup.map(|_| runbook_words(resolved(setup, resolve).iter().map(Text::tokens))),
+        "setup": setup.map(|_| quote_for_runbook(resolved(setup, resolve).iter().map(Text::tokens))),
         "drain": service.drain_time().to_string(),
         "grace": service.grace().to_string(),
     });

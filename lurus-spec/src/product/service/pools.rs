@@ -41,7 +41,7 @@ Connect to the server for such work, with `pg.primary().dsn(…)`. Or set the va
 };
 
 fn pools(view: &View<'_>, report: &mut Report) {
-    through_proxies(view, report);
+    check_proxy_limits(view, report);
     session_pools::check(&POOLS, view, report);
     let declared = view.by_name();
     // Each pool with its service, and the connections that all instances of it open together.
@@ -96,14 +96,14 @@ fn pools(view: &View<'_>, report: &mut Report) {
 }
 
 /// Compares the pools of each host with what the proxy there admits.
-fn through_proxies(view: &View<'_>, report: &mut Report) {
+fn check_proxy_limits(view: &View<'_>, report: &mut Report) {
     for limit in haproxy::limits(view) {
         let mut hosts: BTreeMap<HostRef, (u64, Vec<_>)> = BTreeMap::new();
         for (service, declaration) in view.all::<Service>() {
             let pools = service.pools.iter();
             for pool in pools.filter(|pool| limit.endpoints.contains(&pool.value.endpoint)) {
-                let own = declaration.group(name_of(service)).into_iter();
-                for member in own.flat_map(|group| &group.members) {
+                let groups = declaration.group(name_of(service)).into_iter();
+                for member in groups.flat_map(|group| &group.members) {
                     let (sum, pools) = hosts.entry(member.host).or_default();
                     *sum += u64::from(pool.value.connections);
                     pools.push((name_of(service), pool));

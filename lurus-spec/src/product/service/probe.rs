@@ -41,11 +41,11 @@ fn check_metrics_path(text: &str) -> Result<(), LiteralError> {
     }
 }
 
-const LONGEST_PATH: usize = 256;
+const MAX_PATH_LENGTH: usize = 256;
 
 fn check_url_path(text: &str) -> Result<(), LiteralError> {
     let fits = text.starts_with('/')
-        && text.len() <= LONGEST_PATH
+        && text.len() <= MAX_PATH_LENGTH
         && text
             .bytes()
             .all(|byte| byte.is_ascii_alphanumeric() || b"-._~/:@+,%?=&".contains(&byte));
@@ -70,7 +70,7 @@ fn check_url_path(text: &str) -> Result<(), LiteralError> {
 #[derive(Clone, Debug)]
 pub struct Check {
     pub(super) port: Option<&'static str>,
-    asks: Ask,
+    kind: Ask,
     pub(super) refused: Vec<Refused>,
 }
 
@@ -84,7 +84,7 @@ impl Check {
         let path: Option<UrlPath> = accept(&mut refused, "http", path.into(), Origin::caller());
         Self {
             port: None,
-            asks: Ask::Http(path.map_or_else(|| "/".to_owned(), |path| path.to_string())),
+            kind: Ask::Http(path.map_or_else(|| "/".to_owned(), |path| path.to_string())),
             refused,
         }
     }
@@ -93,7 +93,7 @@ impl Check {
     pub fn tcp() -> Self {
         Self {
             port: None,
-            asks: Ask::Tcp,
+            kind: Ask::Tcp,
             refused: Vec::new(),
         }
     }
@@ -109,14 +109,14 @@ impl Check {
     pub(super) fn probe(&self, first: Option<&'static str>) -> Option<Probe> {
         Some(Probe {
             port: PortName::Borrowed(self.port.or(first)?),
-            asks: self.asks.clone(),
+            check: self.kind.clone(),
         })
     }
 }
 
 impl fmt::Display for Check {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match &self.asks {
+        match &self.kind {
             Ask::Http(path) => write!(f, "GET {path}")?,
             Ask::Tcp => f.write_str("a connection")?,
         }
@@ -131,10 +131,10 @@ impl Nested for Check {
     fn leaves(&self, leaves: &mut Leaves) {
         let Self {
             port,
-            asks,
+            kind,
             refused: _,
         } = self;
-        match asks {
+        match kind {
             Ask::Http(path) => leaves.value("", &format!("GET {path}")),
             Ask::Tcp => leaves.value("", &"a connection"),
         }
@@ -177,21 +177,21 @@ impl ProbeTool {
     ) -> Option<Health> {
         let url = || {
             let probe = ready?;
-            match &probe.asks {
+            match &probe.check {
                 Ask::Http(path) => Some(format!("http://{}{path}", at(&probe.port))),
                 Ask::Tcp => None,
             }
         };
-        let asking = |words: &[&str], url: String| -> Vec<Text> {
-            let words = words.iter().map(|word| Text::from(*word));
-            words.chain([Text::from(url)]).collect()
+        let asking = |args: &[&str], url: String| -> Vec<Text> {
+            let args = args.iter().map(|word| Text::from(*word));
+            args.chain([Text::from(url)]).collect()
         };
         // The tool gives up first, and says why.
         let limit = timeout.as_secs().saturating_sub(1).max(1).to_string();
         let command = match self {
             Self::Wget => asking(&["wget", "-q", "-T", &limit, "-O", "/dev/null"], url()?),
             Self::Curl => asking(&["curl", "-fsS", "-m", &limit, "-o", "/dev/null"], url()?),
-            Self::Command(words) => words.iter().map(resolve).collect(),
+            Self::Command(args) => args.iter().map(resolve).collect(),
         };
         Some(Health {
             timeout,
@@ -204,9 +204,9 @@ impl ProbeTool {
         let sent = headers
             .iter()
             .filter(|_| matches!(self, Self::Wget | Self::Curl));
-        let words =
+        let args =
             sent.flat_map(|(name, value)| ["--header".to_owned(), format!("{name}: {value}")]);
-        words.map(Text::from).collect()
+        args.map(Text::from).collect()
     }
 }
 
@@ -215,7 +215,7 @@ impl fmt::Display for ProbeTool {
         match self {
             Self::Wget => f.write_str("wget"),
             Self::Curl => f.write_str("curl"),
-            Self::Command(words) => joined(words).fmt(f),
+            Self::Command(args) => joined(args).fmt(f),
         }
     }
 }
@@ -224,7 +224,7 @@ impl Nested for ProbeTool {
     fn leaves(&self, leaves: &mut Leaves) {
         match self {
             Self::Wget | Self::Curl => leaves.value("", self),
-            Self::Command(words) => record(leaves, "command", words),
+            Self::Command(args) => record(leaves, "command", args),
         }
     }
 }

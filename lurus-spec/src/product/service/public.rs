@@ -2,7 +2,7 @@
 
 use crate::component::{Check, Own, Part, Rule, View, did_you_mean, name_of};
 use crate::model::Setting;
-use crate::plan::{Ingress, Outside};
+use crate::plan::{ExternalClients, Ingress};
 use crate::product::service::Service;
 use crate::report::{Origin, Report};
 
@@ -31,7 +31,7 @@ impl Service {
         let open = self.public.iter().map(|set| Ingress {
             group: self.meta.name.value.clone(),
             port: set.value.into(),
-            from: Outside::Anyone,
+            from: ExternalClients::Anyone,
         });
         open.collect()
     }
@@ -46,7 +46,7 @@ fn public(view: &View<'_>, report: &mut Report) {
         let has_address =
             hosts.any(|host| !view.site.inventory.bound_addresses(&host.name).is_empty());
         let bound = service
-            .placed_values()
+            .located_values()
             .filter(|(value, _)| value.parts().contains(&Part::Own(Own::Bind)));
         let fixed = service.fixed_ports.iter().map(|set| &set.origin);
         let private = fixed.chain(bound.map(|(_, origin)| origin)).next();

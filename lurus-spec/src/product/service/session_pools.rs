@@ -19,8 +19,8 @@ pub(super) fn check(rule: &Rule, view: &View<'_>, report: &mut Report) {
             let Some(database) = only_database(service, &pooler.endpoint) else {
                 continue;
             };
-            let own = declaration.group(name_of(service)).into_iter();
-            for member in own.flat_map(|group| &group.members) {
+            let groups = declaration.group(name_of(service)).into_iter();
+            for member in groups.flat_map(|group| &group.members) {
                 let host = pooler.hosts.contains(&member.host).then_some(member.host);
                 let (sum, pools) = demands.entry((database, host)).or_default();
                 *sum += u64::from(pool.value.connections);

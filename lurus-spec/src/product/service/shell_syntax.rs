@@ -25,44 +25,44 @@ fn check(view: &View<'_>, report: &mut Report) {
     for (service, _) in view.all::<Service>() {
         let name = name_of(service);
         let variables = service.variables.iter().filter_map(|set| {
-            let mistake = set.value.value.texts().find_map(in_variable)?;
+            let error = set.value.value.texts().find_map(in_variable)?;
             let title = format!("nothing is substituted in `{}` of `{name}`", set.value.name);
-            Some((title, set.origin.clone(), mistake))
+            Some((title, set.origin.clone(), error))
         });
         let commands = service
             .command_lines()
             .into_iter()
             .filter_map(|(option, set)| {
-                let mistake = in_command(&set.value)?;
+                let error = in_command(&set.value)?;
                 Some((
                     format!("`.{option}` of `{name}` may not run as intended"),
                     set.origin,
-                    mistake,
+                    error,
                 ))
             });
         let files = service.files.iter().filter_map(|set| {
             let content = service.content(&set.value);
-            let mistake = content.texts().find_map(|text| in_file(service, text))?;
+            let error = content.texts().find_map(|text| in_file(service, text))?;
             let title = format!("nothing is substituted in `{}` of `{name}`", set.value.path);
-            Some((title, set.origin.clone(), mistake))
+            Some((title, set.origin.clone(), error))
         });
         for (title, origin, (why, help)) in variables.chain(commands).chain(files) {
             let finding = SHELL_SYNTAX.warning(title).primary(origin, why);
             // The default of a variable may be a password.
-            report.push(finding.help(help).hiding_lines());
+            report.push(finding.help(help).redacted());
         }
     }
 }
 
 /// What goes wrong, and what to write.
-type Mistake = (&'static str, &'static str);
+type Problem = (&'static str, &'static str);
 
-const DOUBLED: Mistake = (
+const DOUBLED: Problem = (
     "`$$` stays two dollar signs",
     "write one `$`: nothing needs an escape here",
 );
 
-fn in_variable(text: &str) -> Option<Mistake> {
+fn in_variable(text: &str) -> Option<Problem> {
     if has_doubled_dollar(text) {
         return Some(DOUBLED);
     }
@@ -72,7 +72,7 @@ fn in_variable(text: &str) -> Option<Mistake> {
     ))
 }
 
-fn in_file(service: &Service, text: &str) -> Option<Mistake> {
+fn in_file(service: &Service, text: &str) -> Option<Problem> {
     let names = |open: &'static str, close: char| {
         let starts = text
             .match_indices(open)
@@ -102,7 +102,7 @@ fn in_file(service: &Service, text: &str) -> Option<Mistake> {
     }
 }
 
-fn in_command(words: &[String]) -> Option<Mistake> {
+fn in_command(args: &[String]) -> Option<Problem> {
     const OPERATORS: [&str; 10] = [
         "&&",
         "||",
@@ -116,20 +116,20 @@ fn in_command(words: &[String]) -> Option<Mistake> {
         ">/dev/null",
     ];
     const USE_SHELL: &str = "run it in a shell, as one text with `exec` before the last program: `[\"sh\", \"-c\", \"… && exec …\"]`";
-    let first = words.first()?;
+    let first = args.first()?;
     let why = if matches!(first.as_str(), "CMD" | "CMD-SHELL") {
         return Some((
             "the first word is taken for the program",
             "leave `CMD` out; for `CMD-SHELL`, write `[\"sh\", \"-c\", \"exec …\"]`",
         ));
-    } else if words.iter().any(|word| OPERATORS.contains(&word.as_str())) {
+    } else if args.iter().any(|word| OPERATORS.contains(&word.as_str())) {
         "no shell reads it, so operators such as `&&` and `>` are plain arguments"
-    } else if runs_shell(words) {
-        return words
+    } else if runs_shell(args) {
+        return args
             .iter()
             .any(|word| has_doubled_dollar(word))
             .then_some(DOUBLED);
-    } else if words.iter().any(|word| has_reference(word)) {
+    } else if args.iter().any(|word| has_reference(word)) {
         "no shell reads it, so the program gets the name of the variable and not its value"
     } else if first.contains(' ') {
         "no shell splits its first word at the spaces"
@@ -145,7 +145,7 @@ fn in_command(words: &[String]) -> Option<Mistake> {
 }
 
 /// `sh -c`, `/bin/bash -ec`, or a leading `-c` for an image whose entrypoint is a shell.
-fn runs_shell(words: &[String]) -> bool {
+fn runs_shell(args: &[String]) -> bool {
     let is_shell = |word: &String| {
         matches!(
             word.rsplit('/').next(),
@@ -154,8 +154,8 @@ fn runs_shell(words: &[String]) -> bool {
     };
     let takes_script =
         |word: &String| word.starts_with('-') && !word.starts_with("--") && word.contains('c');
-    words.first().is_some_and(|first| first == "-c")
-        || words
+    args.first().is_some_and(|first| first == "-c")
+        || args
             .iter()
             .skip_while(|word| !is_shell(word))
             .any(takes_script)

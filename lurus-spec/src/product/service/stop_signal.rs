@@ -28,7 +28,7 @@ fn check(view: &View<'_>, report: &mut Report) {
     for (service, _) in services.filter(|(service, _)| service.schedule.is_none()) {
         for (option, set) in service.command_lines() {
             let script = script(&set.value).filter(|_| matches!(option, "command" | "entrypoint"));
-            let Some((why, help)) = script.and_then(|(shell, text)| mistake(shell, text)) else {
+            let Some((why, help)) = script.and_then(|(shell, text)| problem(shell, text)) else {
                 continue;
             };
             let title = format!(
@@ -65,7 +65,7 @@ fn script(words: &[String]) -> Option<(&str, &str)> {
 }
 
 /// What goes wrong, and what to write.
-fn mistake(shell: &str, text: &str) -> Option<(&'static str, String)> {
+fn problem(shell: &str, text: &str) -> Option<(&'static str, String)> {
     const STAYS: &str = "the shell exits at SIGTERM, and the program is killed at once";
     // A here-document may have any quotes and operators.
     if text.contains("<<") && (text.contains("exec ") || text.contains("trap ")) {
@@ -76,7 +76,7 @@ fn mistake(shell: &str, text: &str) -> Option<(&'static str, String)> {
     // These two replace themselves with their only command, unless it has a redirection.
     let is_replaced =
         matches!(shell, "bash" | "zsh") && commands.len() == 1 && !last.text.contains(['<', '>']);
-    if is_replaced && last.after != "&" || commands.iter().any(Command::takes_signal) {
+    if is_replaced && last.after != "&" || commands.iter().any(Command::receives_signal) {
         return None;
     }
     let first_of_pipe = commands.iter().rfind(|command| command.before != "|")?;
@@ -119,7 +119,7 @@ struct Command<'t> {
 
 impl Command<'_> {
     /// Whether it replaces the shell, handles signals, or runs text that may do either.
-    fn takes_signal(&self) -> bool {
+    fn receives_signal(&self) -> bool {
         let mut words = self.text.split_whitespace();
         let is_in_subshell = self.before == "|" || matches!(self.after, "|" | "&");
         match words.next() {

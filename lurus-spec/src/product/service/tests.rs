@@ -2,12 +2,14 @@
 
 use crate::check::check;
 use crate::component::{Cluster, Component as _, Own};
-use crate::fixture::{NODES, SIX, book, cluster, cluster_of_six, codes, container, file, plan};
+use crate::fixture::{
+    NODES, SIX, cluster, cluster_of_six, codes, container, file, plan, runbook_text,
+};
 use crate::literal::Duration;
 use crate::model::{
     Described as _, Encryption, ImageRef, Loss, OptionCost, Settings as _, TargetFeature,
 };
-use crate::plan::{Act, Ask, ProcedureKind, Workload, checked};
+use crate::plan::{Ask, MemberAction, ProcedureKind, Workload, checked};
 use crate::product::alertmanager::{Alertmanager, Receiver};
 use crate::product::etcd::Etcd;
 use crate::product::haproxy::HaProxy;
@@ -48,7 +50,7 @@ fn postgres(cluster: &mut Cluster) -> PatroniRef {
 }
 
 /// A gateway as the guide has it: it writes and reads PostgreSQL, Redis Cluster and NATS.
-fn whole() -> Cluster {
+fn full_cluster() -> Cluster {
     let mut cluster = cluster().survives(Loss::of(1).hosts());
     for target in ["hosts", "local"] {
         cluster.omit(TargetFeature::Liveness, target);
@@ -82,7 +84,7 @@ fn whole() -> Cluster {
 
 #[test]
 fn applications_find_what_instances_are_told() {
-    let cluster = whole();
+    let cluster = full_cluster();
     for (target, folder) in [("hosts", "hosts/node-2"), ("local", "local")] {
         let read = |extension| file(&cluster, &format!("{folder}/connections/web.{extension}"));
         insta::assert_snapshot!(format!("variables_{target}"), read("env"));
@@ -103,7 +105,7 @@ fn certified(cluster: &Cluster, member: &str) -> [String; 2] {
 
 #[test]
 fn tls_connections_use_names_that_resolve_and_are_certified() {
-    let cluster = whole().encryption(Encryption::Required);
+    let cluster = full_cluster().encryption(Encryption::Required);
     let network = lowered(&cluster).members[0].network.clone();
     let web = container(&cluster, "node-2", "web-3");
     let connections = file(&cluster, "hosts/node-2/connections/web.env");
@@ -124,7 +126,7 @@ fn tls_connections_use_names_that_resolve_and_are_certified() {
         let line = format!("# /etc/hosts: {} {name}\n", addresses[0]);
         assert_eq!(connections.matches(&line).count(), 1, "{connections}");
     }
-    assert!(lowered(&whole()).host_names.is_empty());
+    assert!(lowered(&full_cluster()).host_names.is_empty());
 }
 
 #[test]
@@ -151,7 +153,7 @@ fn only_used_names_are_listed_and_required() {
 
 #[test]
 fn instances_of_one_host_have_ports_of_their_own() {
-    let members = lowered(&whole()).members;
+    let members = lowered(&full_cluster()).members;
     let places = members.iter().map(|member| {
         let port = member.port("http").expect("it has one");
         format!("{} on {}: {port}", member.name, member.host)
@@ -213,7 +215,7 @@ fn another_secret_cannot_read_what_the_old_one_encrypted() {
 
 #[test]
 fn flows_follow_from_values() {
-    let plan = plan(&whole(), "hosts");
+    let plan = plan(&full_cluster(), "hosts");
     let flows = plan.flows.iter().filter(|flow| flow.from.as_str() == "web");
     let reached = flows.map(|flow| (flow.to.as_str(), flow.port.as_ref()));
     let reached: Vec<(&str, &str)> = reached.collect();
@@ -230,8 +232,8 @@ fn flows_follow_from_values() {
 
 #[test]
 fn readiness_and_liveness_are_kept_apart() {
-    let workload = lowered(&whole());
-    let asked = |probe: Option<crate::plan::Probe>| probe.expect("it is asked").asks;
+    let workload = lowered(&full_cluster());
+    let asked = |probe: Option<crate::plan::Probe>| probe.expect("it is asked").check;
     assert_eq!(asked(workload.ready), Ask::Http("/readyz".into()));
     assert_eq!(asked(workload.live), Ask::Http("/livez".into()));
 
@@ -241,13 +243,13 @@ fn readiness_and_liveness_are_kept_apart() {
         .readiness(Check::tcp().at("grpc"));
     let workload = lowered(&of(other));
     let ready = workload.ready.expect("it is asked");
-    assert_eq!((ready.port.as_ref(), ready.asks), ("grpc", Ask::Tcp));
+    assert_eq!((ready.port.as_ref(), ready.check), ("grpc", Ask::Tcp));
     assert_eq!((workload.live, workload.health), (None, None));
 }
 
 #[test]
 fn a_stop_waits_as_long_as_a_request_may_take() {
-    let stop = lowered(&whole()).stop;
+    let stop = lowered(&full_cluster()).stop;
     assert_eq!(stop.needed, Duration::secs(120));
     assert_eq!(stop.grace, Duration::secs(125));
     assert_eq!(codes(&of(web().stop_grace("60s"))), ["error L0604"]);
@@ -274,7 +276,7 @@ fn one_instance_survives_nothing() {
 fn the_book_names_no_other_instance_beside_the_only_one() {
     let said = |service: Service| {
         let cluster = of(service.port("http", 18100).metrics("/metrics"));
-        book(&cluster)
+        runbook_text(&cluster)
     };
     for others in [
         "The other instances keep serving",
@@ -385,9 +387,12 @@ fn no_finding_repeats_a_secret() {
     let key = "-----BEGIN PRIVATE KEY-----\nhunter2\n-----END PRIVATE KEY-----\n";
     let told = |cluster: Cluster, help: &str| {
         let report = check(&cluster).map_or_else(|report| report, |checked| checked.warnings);
-        let shown = format!("{report:?}");
-        assert!(!report.is_empty() && !shown.contains("hunter2"), "{shown}");
-        assert!(shown.contains(help), "{shown}");
+        let display = format!("{report:?}");
+        assert!(
+            !report.is_empty() && !display.contains("hunter2"),
+            "{display}"
+        );
+        assert!(display.contains(help), "{display}");
     };
     let declared = "cluster.secret(\\\"jwt-key\\\")";
     told(of(web().env("JWT_KEY", key)), declared);
@@ -422,15 +427,15 @@ fn what_a_type_refuses_is_a_finding() {
         series("a_total\tnumber\t"),
         series("b\tgauge\t\na\tgauge\t"),
     ] {
-        let shown = format!("{refused:?}");
-        assert_eq!(codes(&of(refused)), ["error L0102"], "{shown}");
+        let display = format!("{refused:?}");
+        assert_eq!(codes(&of(refused)), ["error L0102"], "{display}");
     }
     assert!(codes(&of(series("a_total\tcounter\tcode\nb\tgauge\t"))).is_empty());
 }
 
 #[test]
 fn its_own_secrets_belong_to_it() {
-    let plan = plan(&whole(), "local");
+    let plan = plan(&full_cluster(), "local");
     let mut secrets = plan.secrets.iter();
     let own = secrets.find(|secret| secret.owner.as_str() == "web");
     assert_eq!(own.expect("one").name.as_str(), "web-session-secret");
@@ -446,14 +451,14 @@ fn the_alert_about_a_missing_job_is_called_after_it() {
 #[test]
 fn the_book_asks_an_instance_what_the_engine_asks_it() {
     for (target, address) in [("hosts", "10.0.1.11"), ("local", "web-1")] {
-        let plan = plan(&whole(), target);
+        let plan = plan(&full_cluster(), target);
         let [check, ..] = plan.operations[&checked("web")].as_slice() else {
             panic!("it has procedures");
         };
         let url = format!("http://{address}:18100/readyz");
-        let words = ["wget", "-q", "-T", "4", "-O", "/dev/null", &url].map(str::to_owned);
-        let asked = Act::Run(words.to_vec());
-        assert_eq!(check.steps[0].acts, [(checked("web-1"), asked)]);
+        let args = ["wget", "-q", "-T", "4", "-O", "/dev/null", &url].map(str::to_owned);
+        let asked = MemberAction::Run(args.to_vec());
+        assert_eq!(check.steps[0].actions, [(checked("web-1"), asked)]);
     }
 }
 
@@ -469,7 +474,7 @@ fn people_are_told_of_a_task_that_failed_or_is_late() {
 }
 
 /// Four instances of an image that always listens on port 8000, and who asks them.
-fn stubborn(change: impl FnOnce(Service) -> Service) -> Cluster {
+fn fixed_port_cluster(change: impl FnOnce(Service) -> Service) -> Cluster {
     let mut cluster = cluster();
     let api = Service::new("api", APP).on([NODES[0], NODES[1]]);
     let api = cluster.add(change(api.replicas(2).port("http", 18000)));
@@ -480,12 +485,15 @@ fn stubborn(change: impl FnOnce(Service) -> Service) -> Cluster {
 #[test]
 fn a_program_chooses_its_port_or_is_told() {
     let fixed = |api: Service| api.fixed_port("http", 8000);
-    assert!(codes(&stubborn(fixed)).is_empty());
-    assert_eq!(codes(&stubborn(|api| api)), ["error L1215"]);
+    assert!(codes(&fixed_port_cluster(fixed)).is_empty());
+    assert_eq!(codes(&fixed_port_cluster(|api| api)), ["error L1215"]);
     let told = |api: Service| api.env("PORT", Own::port("http"));
-    assert_eq!(codes(&stubborn(|api| told(fixed(api)))), ["error L1215"]);
+    assert_eq!(
+        codes(&fixed_port_cluster(|api| told(fixed(api)))),
+        ["error L1215"]
+    );
     let mistyped = |api: Service| told(api).fixed_port("htp", 8000);
-    assert_eq!(codes(&stubborn(mistyped)), ["error L1214"]);
+    assert_eq!(codes(&fixed_port_cluster(mistyped)), ["error L1214"]);
 }
 
 #[test]
@@ -495,9 +503,10 @@ fn every_instance_is_set_up_before_users_come() {
         panic!("it has procedures");
     };
     assert_eq!(setup.kind, ProcedureKind::Check);
-    let acts = setup.steps[0].acts.iter();
-    let told: Vec<(&str, &Act)> = acts.map(|(member, act)| (member.as_str(), act)).collect();
-    let run = &Act::Run(["shop", "create-owner"].map(str::to_owned).to_vec());
+    let acts = setup.steps[0].actions.iter();
+    let told: Vec<(&str, &MemberAction)> =
+        acts.map(|(member, act)| (member.as_str(), act)).collect();
+    let run = &MemberAction::Run(["shop", "create-owner"].map(str::to_owned).to_vec());
     assert_eq!(told, [("web-1", run), ("web-2", run), ("web-3", run)]);
 }
 

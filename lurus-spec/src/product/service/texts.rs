@@ -1,6 +1,6 @@
 //! The texts of a service, for the rules that read them.
 
-use crate::component::{FreeText, TextPlace};
+use crate::component::{FreeText, TextLocation};
 use crate::model::{Setting, Settings as _};
 use crate::product::service::Service;
 use crate::product::service::command::joined;
@@ -10,27 +10,27 @@ impl Service {
     pub(in crate::product) fn texts(&self) -> Vec<FreeText> {
         let variables = self.variables.iter().map(|Setting { value, origin }| {
             FreeText::new(
-                TextPlace::Variable(value.name.clone()),
+                TextLocation::Variable(value.name.clone()),
                 &value.value,
                 origin,
             )
         });
         let files = self.files.iter().map(|Setting { value, origin }| {
             FreeText::new(
-                TextPlace::File(value.path.clone()),
+                TextLocation::File(value.path.clone()),
                 self.content(value),
                 origin,
             )
         });
         let commands = self.commands().map(|(option, words, origin)| {
-            FreeText::new(TextPlace::Option(option), joined(words), origin)
+            FreeText::new(TextLocation::Option(option), joined(words), origin)
         });
         let mut others = self.settings();
         others.retain(|set| !matches!(set.option, "env" | "secret" | "file" | "fill"));
         others.retain(|set| self.commands().all(|(option, ..)| option != set.option));
         let others = others
             .into_iter()
-            .map(|set| FreeText::new(TextPlace::Option(set.option), set.value, &set.origin));
+            .map(|set| FreeText::new(TextLocation::Option(set.option), set.value, &set.origin));
         variables
             .chain(files)
             .chain(commands)

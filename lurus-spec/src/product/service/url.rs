@@ -57,7 +57,7 @@ const SSL_MODES: [&str; 7] = [
 
 /// What only a target can fill in.
 #[derive(Clone, Copy)]
-enum Hole<'v> {
+enum Placeholder<'v> {
     Address(&'v EndpointRef),
     Host(&'v EndpointRef),
     Port(&'v EndpointRef),
@@ -65,17 +65,17 @@ enum Hole<'v> {
     Other,
 }
 
-/// A value as one service gets it, with [`FreeText::HOLE`] for each hole.
-struct Finished<'v> {
+/// A value as one service gets it, with [`FreeText::PLACEHOLDER`] for each hole.
+struct ResolvedValue<'v> {
     text: String,
     /// By their offsets.
-    holes: BTreeMap<usize, Hole<'v>>,
+    placeholders: BTreeMap<usize, Placeholder<'v>>,
 }
 
 /// The endpoints as one service reaches them.
 pub(super) struct Endpoints<'v> {
     view: &'v View<'v>,
-    speaks_tls: bool,
+    uses_tls: bool,
 }
 
 /// A URL that leads to a component.
@@ -89,17 +89,17 @@ pub(super) struct Url<'v> {
     server: &'v Endpoint,
     transport: Transport,
     /// Another component whose port or password it has.
-    stranger: Option<(&'static str, Name)>,
+    other_component: Option<(&'static str, Name)>,
     lacks_port: bool,
-    place: String,
+    location: String,
     pub(super) origin: Origin,
 }
 
 impl<'v> Endpoints<'v> {
     fn of(view: &'v View<'_>, service: &Service) -> Self {
-        let own = view.declaration(name_of(service));
-        let speaks_tls = own.is_none_or(|own| own.speaks != Speaks::Plain);
-        Self { view, speaks_tls }
+        let declaration = view.declaration(name_of(service));
+        let uses_tls = declaration.is_none_or(|declaration| declaration.speaks != Speaks::Plain);
+        Self { view, uses_tls }
     }
 
     fn get(&self, to: &EndpointRef) -> Option<&'v Endpoint> {
@@ -140,12 +140,12 @@ impl<'v> Endpoints<'v> {
         let transport = self
             .answering(to)
             .map(|endpoint| endpoint.transport.clone());
-        let transport = transport.filter(|own| self.speaks_tls || !own.is_of_cluster());
+        let transport = transport.filter(|own| self.uses_tls || !own.is_of_cluster());
         transport.unwrap_or_default()
     }
 
-    fn finished<'p>(&self, value: &'p Value) -> Finished<'p> {
-        let (mut text, mut holes) = (String::new(), BTreeMap::new());
+    fn finished<'p>(&self, value: &'p Value) -> ResolvedValue<'p> {
+        let (mut text, mut placeholders) = (String::new(), BTreeMap::new());
         for part in value.parts() {
             if let Some(known) = value.text_of(part, &|to| self.transport(to)) {
                 text += &known;
@@ -155,13 +155,13 @@ impl<'v> Endpoints<'v> {
                 Part::Urls { scheme, endpoint } => {
                     text += &Part::scheme(scheme, &self.transport(endpoint));
                     text += "://";
-                    Hole::Address(endpoint)
+                    Placeholder::Address(endpoint)
                 }
-                Part::Addresses(to) => Hole::Address(to),
-                Part::Host(to) => Hole::Host(to),
-                Part::Port(to) => Hole::Port(to),
+                Part::Addresses(to) => Placeholder::Address(to),
+                Part::Host(to) => Placeholder::Host(to),
+                Part::Port(to) => Placeholder::Port(to),
                 Part::Password(endpoint) | Part::PasswordOf { endpoint, .. } => {
-                    Hole::Password(endpoint)
+                    Placeholder::Password(endpoint)
                 }
                 Part::Text(_)
                 | Part::User(_)
@@ -172,16 +172,16 @@ impl<'v> Endpoints<'v> {
                 | Part::Authority(_)
                 | Part::Secret(_)
                 | Part::Own(_)
-                | Part::Inside { .. } => Hole::Other,
+                | Part::Inside { .. } => Placeholder::Other,
             };
-            holes.insert(text.len(), hole);
-            text.push(FreeText::HOLE);
+            placeholders.insert(text.len(), hole);
+            text.push(FreeText::PLACEHOLDER);
         }
-        Finished { text, holes }
+        ResolvedValue { text, placeholders }
     }
 
     fn urls(&self, typed: &FreeText) -> Vec<Url<'v>> {
-        let Finished { text, holes } = self.finished(&typed.value);
+        let ResolvedValue { text, placeholders } = self.finished(&typed.value);
         let urls = text.match_indices("://").filter_map(|(at, _)| {
             let is_scheme = |c: char| c.is_ascii_alphanumeric() || c == '+';
             let scheme = &text[text[..at].trim_end_matches(is_scheme).len()..at];
@@ -189,28 +189,31 @@ impl<'v> Endpoints<'v> {
             let rest = text[at + 3..].split(ends).next()?;
             let (location, query) = rest.split_once('?').unwrap_or((rest, ""));
             let (authority, path) = location.split_once('/').unwrap_or((location, ""));
-            let mut own = holes
+            let mut own = placeholders
                 .range(at..at + 3 + authority.len())
                 .map(|(_, hole)| *hole);
             let to = own.clone().find_map(|hole| match hole {
-                Hole::Address(to) | Hole::Host(to) => Some(to),
-                Hole::Port(_) | Hole::Password(_) | Hole::Other => None,
+                Placeholder::Address(to) | Placeholder::Host(to) => Some(to),
+                Placeholder::Port(_) | Placeholder::Password(_) | Placeholder::Other => None,
             })?;
-            let stranger = own.find_map(|hole| match hole {
-                Hole::Port(of) if of.component != to.component => {
+            let other_component = own.find_map(|hole| match hole {
+                Placeholder::Port(of) if of.component != to.component => {
                     Some(("port", of.component.clone()))
                 }
-                Hole::Password(of) if self.owner(of) != self.owner(to) => {
+                Placeholder::Password(of) if self.owner(of) != self.owner(to) => {
                     Some(("password", of.component.clone()))
                 }
-                Hole::Address(_)
-                | Hole::Host(_)
-                | Hole::Port(_)
-                | Hole::Password(_)
-                | Hole::Other => None,
+                Placeholder::Address(_)
+                | Placeholder::Host(_)
+                | Placeholder::Port(_)
+                | Placeholder::Password(_)
+                | Placeholder::Other => None,
             });
-            let last = (at + 3 + authority.len()).checked_sub(FreeText::HOLE.len_utf8());
-            let lacks_port = matches!(last.and_then(|at| holes.get(&at)), Some(Hole::Host(_)));
+            let last = (at + 3 + authority.len()).checked_sub(FreeText::PLACEHOLDER.len_utf8());
+            let lacks_port = matches!(
+                last.and_then(|at| placeholders.get(&at)),
+                Some(Placeholder::Host(_))
+            );
             let endpoint = self.answering(to)?;
             Some(Url {
                 // As in `postgresql+psycopg`.
@@ -221,9 +224,9 @@ impl<'v> Endpoints<'v> {
                 endpoint,
                 server: self.server(to)?,
                 transport: self.transport(to),
-                stranger,
+                other_component,
                 lacks_port,
-                place: typed.place.to_string(),
+                location: typed.location.to_string(),
                 origin: typed.origin.clone(),
             })
         });
@@ -246,7 +249,7 @@ fn urls(view: &View<'_>, report: &mut Report) {
     for (service, _) in view.all::<Service>() {
         // Parts of a refused value are missing.
         if service
-            .placed_values()
+            .located_values()
             .any(|(value, _)| !value.refused().is_empty())
         {
             continue;
@@ -279,7 +282,7 @@ fn urls(view: &View<'_>, report: &mut Report) {
             if finding.is_some() {
                 judged.insert(url.to.component.clone());
             }
-            if url.asks_for_tls() {
+            if url.requests_tls() {
                 settled.insert(url.to.component.clone());
             }
             report.extend(finding);
@@ -318,21 +321,21 @@ impl Url<'_> {
         self.to.component.as_str().replace('-', "_")
     }
 
-    fn speaks(&self) -> &str {
+    fn scheme_protocol(&self) -> &str {
         self.endpoint.protocol.trim_end_matches("-cluster")
     }
 
     fn warning(&self, what: &str, why: impl Into<String>, help: impl Into<String>) -> Diagnostic {
-        let finding = URLS.warning(format!("the URL in {} {what}", self.place));
+        let finding = URLS.warning(format!("the URL in {} {what}", self.location));
         finding.primary(self.origin.clone(), why).help(help)
     }
 
     fn parameters(&self) -> Option<Diagnostic> {
-        if self.speaks() != "postgresql" {
+        if self.scheme_protocol() != "postgresql" {
             return None;
         }
         if self.query.contains('?') {
-            let finding = URLS.error(format!("the URL in {} has a second `?`", self.place));
+            let finding = URLS.error(format!("the URL in {} has a second `?`", self.location));
             let finding = finding.primary(
                 self.origin.clone(),
                 "it becomes part of the parameter before it",
@@ -341,7 +344,8 @@ impl Url<'_> {
                 finding.help("write `&` in its place: `dsn(…)` already ends in parameters"),
             );
         }
-        let is_known = |mode: &str| SSL_MODES.contains(&mode) || mode.contains(FreeText::HOLE);
+        let is_known =
+            |mode: &str| SSL_MODES.contains(&mode) || mode.contains(FreeText::PLACEHOLDER);
         let is_longer = |file: &str| file.starts_with(Tls::AUTHORITY) && file != Tls::AUTHORITY;
         let is_garbled = self
             .parameter("sslmode")
@@ -371,7 +375,7 @@ impl Url<'_> {
         let (named, ..) = SCHEMES
             .iter()
             .find(|(_, plain, tls)| plain.contains(&scheme) || tls.contains(&scheme))?;
-        let speaks = self.speaks();
+        let speaks = self.scheme_protocol();
         if speaks == "clickhouse" && *named == "http" {
             return Some(self.warning(
                 &format!("has the scheme `{scheme}`"),
@@ -396,8 +400,8 @@ impl Url<'_> {
     }
 
     fn encryption(&self) -> Option<Diagnostic> {
-        let is_served = self.transport != Transport::Plain;
-        let (is_asked, help) = match self.speaks() {
+        let is_served = self.transport != Transport::Plaintext;
+        let (is_asked, help) = match self.scheme_protocol() {
             "redis" => (
                 self.is_tls()?,
                 format!(
@@ -434,7 +438,7 @@ impl Url<'_> {
         ))
     }
 
-    fn asks_for_tls(&self) -> bool {
+    fn requests_tls(&self) -> bool {
         let is_strict =
             |mode: &str| matches!(mode, "require" | "verify-ca" | "verify-full" | "no-verify");
         self.is_tls() == Some(true)
@@ -452,7 +456,7 @@ impl Url<'_> {
 
     fn login(&self, has_password: bool) -> Option<Diagnostic> {
         let name = &self.to.component;
-        if let Some((what, other)) = &self.stranger {
+        if let Some((what, other)) = &self.other_component {
             let help = format!("use the `.{what}()` that belongs to the address");
             return Some(self.warning(
                 &format!("has the {what} of `{other}`"),
@@ -471,11 +475,11 @@ impl Url<'_> {
 
     fn database(&self) -> Option<Diagnostic> {
         let path = self.path.as_str();
-        if path.is_empty() || path.contains(FreeText::HOLE) {
+        if path.is_empty() || path.contains(FreeText::PLACEHOLDER) {
             return None;
         }
         let (known, name) = (&self.server.inside, &self.to.component);
-        let help = match self.speaks() {
+        let help = match self.scheme_protocol() {
             "redis" if !path.parse::<u8>().is_ok_and(|number| number < 16) => {
                 format!(
                     "use `{}.database_url(1)`, with a number from 0 to 15, and begin parameters with `?`",
@@ -506,9 +510,9 @@ impl Url<'_> {
     }
 
     fn authority(&self) -> Option<Diagnostic> {
-        let verifies = match self.speaks() {
+        let verifies = match self.scheme_protocol() {
             "postgresql" => self.parameter("sslmode")?.starts_with("verify"),
-            _ => self.asks_for_tls(),
+            _ => self.requests_tls(),
         };
         let is_missing =
             verifies && self.transport.is_of_cluster() && !self.query.contains(Tls::AUTHORITY);

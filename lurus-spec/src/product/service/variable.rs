@@ -20,7 +20,7 @@ pub struct Variable {
 
 /// A variable that carries a secret of the service itself.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct OwnSecret {
+pub struct ServiceSecret {
     /// The variable.
     pub name: EnvName,
     /// The end of the secret's name.
@@ -46,7 +46,7 @@ pub(super) struct MetricsEndpoint {
 
 /// A system outside the cluster that a service calls.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Called {
+pub struct ExternalDependency {
     /// Its name, address or network.
     pub to: Whereabouts,
     /// Its port.
@@ -137,13 +137,13 @@ impl Nested for Variable {
     }
 }
 
-impl fmt::Display for OwnSecret {
+impl fmt::Display for ServiceSecret {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}={{secret …-{}}}", self.name, self.suffix)
     }
 }
 
-/// What it costs to use another secret: it has a value of its own, also if only its name is new. The values are what [`OwnSecret`]
+/// What it costs to use another secret: it has a value of its own, also if only its name is new. The values are what [`ServiceSecret`]
 /// prints. Another variable with the same secret is only a new container.
 pub(super) fn change_cost(
     option: &str,
@@ -175,7 +175,7 @@ impl fmt::Display for MetricsEndpoint {
     }
 }
 
-impl fmt::Display for Called {
+impl fmt::Display for ExternalDependency {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} {}", self.to, self.port)
     }

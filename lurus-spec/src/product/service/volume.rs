@@ -34,7 +34,7 @@ const BUCKET: &str = "or keep the files in an S3 bucket, which every host can re
 
 /// A persistent directory of a service.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct OwnVolume {
+pub struct ServiceVolume {
     name: &'static str,
     path: AbsPath,
     size: Size,
@@ -42,19 +42,19 @@ pub struct OwnVolume {
 
 /// A volume of another service.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct OthersVolume {
+pub struct BorrowedVolume {
     owner: Name,
     name: &'static str,
     pub(super) path: AbsPath,
 }
 
-impl fmt::Display for OwnVolume {
+impl fmt::Display for ServiceVolume {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} at {}, {}", self.name, self.path, self.size)
     }
 }
 
-impl fmt::Display for OthersVolume {
+impl fmt::Display for BorrowedVolume {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} of {} at {}", self.name, self.owner, self.path)
     }
@@ -78,7 +78,7 @@ impl Service {
         let path = self.meta.take("volume", path.into(), &origin);
         let size = self.meta.take("volume", size.into(), &origin);
         if let (Some(_), Some(path), Some(size)) = (named, path, size) {
-            let volume = OwnVolume { name, path, size };
+            let volume = ServiceVolume { name, path, size };
             self.volumes.push(Setting::new(volume, origin));
         }
         self
@@ -133,15 +133,15 @@ impl Service {
         owner: &ServiceRef,
         name: &'static str,
         path: Input<AbsPath>,
-    ) -> Option<Setting<OthersVolume>> {
+    ) -> Option<Setting<BorrowedVolume>> {
         let origin = Origin::caller();
         let named = self.meta.accept(option, Input::<Name>::from(name), &origin);
         let path = named.and(self.meta.take(option, path, &origin))?;
         let owner = owner.name().clone();
-        Some(Setting::new(OthersVolume { owner, name, path }, origin))
+        Some(Setting::new(BorrowedVolume { owner, name, path }, origin))
     }
 
-    fn all_shares(&self) -> impl Iterator<Item = &Setting<OthersVolume>> {
+    fn all_shares(&self) -> impl Iterator<Item = &Setting<BorrowedVolume>> {
         self.shared.iter().chain(&self.read_only_shares)
     }
 
@@ -149,9 +149,9 @@ impl Service {
     pub(super) fn volume_settings(
         &self,
     ) -> impl Iterator<Item = (&'static str, &AbsPath, &Origin)> {
-        let own = self.volumes.iter();
-        let own = own.map(|set| (set.value.name, &set.value.path, &set.origin));
-        own.chain(
+        let volumes = self.volumes.iter();
+        let volumes = volumes.map(|set| (set.value.name, &set.value.path, &set.origin));
+        volumes.chain(
             self.all_shares()
                 .map(|set| (set.value.name, &set.value.path, &set.origin)),
         )
@@ -180,13 +180,13 @@ impl Service {
             mount: value.path.clone(),
         });
         // `L1220` refuses several instances that may not share them.
-        let own = self.volumes.iter().filter(|_| self.per_host() > 1);
-        let own = own.map(|Setting { value, .. }| SharedVolume {
+        let member_volumes = self.volumes.iter().filter(|_| self.per_host() > 1);
+        let member_volumes = member_volumes.map(|Setting { value, .. }| SharedVolume {
             group: name_of(self).clone(),
             name: value.name,
             mount: value.path.clone(),
         });
-        own.chain(volumes).collect()
+        member_volumes.chain(volumes).collect()
     }
 
     /// What a backup has to know of its volumes; `None` if it has none.
@@ -306,7 +306,7 @@ fn mounts(service: &Service) -> Vec<Diagnostic> {
 }
 
 /// Why a service cannot use the volume of another.
-fn shared(view: &View<'_>, service: &Service, set: &Setting<OthersVolume>) -> Option<Diagnostic> {
+fn shared(view: &View<'_>, service: &Service, set: &Setting<BorrowedVolume>) -> Option<Diagnostic> {
     let (name, other, volume) = (name_of(service), &set.value.owner, set.value.name);
     let refuse = |why: String, help: String| {
         let title = format!("`{name}` cannot share the volume `{volume}` of `{other}`");

@@ -8,11 +8,11 @@ use crate::localization::listed;
 use crate::model::{HostRef, Network, Settings as _};
 use crate::product::nginx::Nginx;
 use crate::product::vip::Vip;
-use crate::product::vip::lower::MOST_HOSTS;
+use crate::product::vip::lower::MAX_HOSTS;
 use crate::report::{Origin, Report};
 
 /// The rules of this product, by code.
-pub(crate) const RULES: &[Rule] = &[ADDRESS, ROUTER, EDGE, INTERFACE, KEEPER, CLOUD];
+pub(crate) const RULES: &[Rule] = &[ADDRESS, ROUTER, EDGE, INTERFACE, HOLDER, CLOUD];
 
 const ADDRESS: Rule = Rule {
     code: "L1240",
@@ -66,7 +66,7 @@ the interface the same name on all of them (systemd.link(5))."#,
     check: Check::Described(interfaces),
 };
 
-const KEEPER: Rule = Rule {
+const HOLDER: Rule = Rule {
     code: "L1248",
     ensures: "Ensure the settings of a virtual IP address fit the way it is provided, by hosts of the cluster or by a provider.",
     explain: r"A virtual IP address is held either by hosts of the cluster, with VRRP failover, or by a provider's load
@@ -76,7 +76,7 @@ nothing, but readers would believe that they work.
 
 Leave the setting out, or add or remove `.external()`.",
     source: "the meaning of a setting",
-    check: Check::Described(keepers),
+    check: Check::Described(check_holders),
 };
 
 const CLOUD: Rule = Rule {
@@ -165,7 +165,7 @@ fn addresses(view: &View<'_>, report: &mut Report) {
         let finding =
             |why: String| ADDRESS.error(format!("{ip} of `{}` {why}", vip.meta.name.value));
         if let Some(network) = network(view, vip) {
-            let range = network.beside(ip);
+            let range = network.local_subnet(ip);
             if range.is_none_or(|range| ip == range.network() || ip == range.broadcast()) {
                 report.push(
                     finding(format!("is not a host address in network {}", network.name))
@@ -179,7 +179,7 @@ fn addresses(view: &View<'_>, report: &mut Report) {
             }
         }
         let network = network(view, vip);
-        if let Some((network, range)) = network.and_then(|on| Some((on, on.beside(ip)?))) {
+        if let Some((network, range)) = network.and_then(|on| Some((on, on.local_subnet(ip)?))) {
             let hosts = vip
                 .meta
                 .hosts()
@@ -265,7 +265,7 @@ fn routers(view: &View<'_>, report: &mut Report) {
         }
         known.insert((network.name.as_str(), id), vip);
         let hosts = vip.meta.hosts().len();
-        if hosts > MOST_HOSTS {
+        if hosts > MAX_HOSTS {
             report.push(
                 ROUTER
                     .error(format!("`{name}` is on {hosts} hosts, which is too many"))
@@ -273,7 +273,7 @@ fn routers(view: &View<'_>, report: &mut Report) {
                         vip.meta.blame(vip.meta.on.as_ref()),
                         "each host needs a priority of its own",
                     )
-                    .help(format!("place it on at most {MOST_HOSTS} hosts")),
+                    .help(format!("place it on at most {MAX_HOSTS} hosts")),
             );
         }
     }
@@ -366,7 +366,7 @@ fn interfaces(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn keepers(view: &View<'_>, report: &mut Report) {
+fn check_holders(view: &View<'_>, report: &mut Report) {
     for (vip, _) in view.all::<Vip>() {
         let name = &vip.meta.name;
         let of_hosts = [
@@ -391,7 +391,7 @@ fn keepers(view: &View<'_>, report: &mut Report) {
         for (setting, origin) in idle.iter().flatten() {
             let (place, says) = keeper;
             report.push(
-                KEEPER
+                HOLDER
                     .error(format!("`.{setting}` of `{}` has no effect", name.value))
                     .primary((*origin).clone(), "does not apply to this kind of address")
                     .secondary(place.clone(), says)

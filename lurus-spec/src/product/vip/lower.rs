@@ -32,7 +32,7 @@ const VRRP: u8 = 112;
 /// 5798).
 const HIGHEST: u32 = 200;
 /// Maximum number of hosts. It keeps priorities far above 0, with which a router gives up the address.
-pub(super) const MOST_HOSTS: usize = 100;
+pub(super) const MAX_HOSTS: usize = 100;
 /// How many other edges a host compares its own with. keepalived limits the length of a line.
 const COMPARED: usize = 8;
 const SCRIPT: &str = "/etc/keepalived/check-edge.sh";
@@ -119,7 +119,7 @@ fn configuration(
             "{}/{}",
             vip.address.value,
             network
-                .beside(vip.address.value)
+                .local_subnet(vip.address.value)
                 .unwrap_or(network.cidr)
                 .prefix()
         ),

@@ -12,12 +12,14 @@ mod operations;
 mod tests;
 
 use crate::component::{
-    Component, Declaration, Group, Lowering, Need, Pause, Site, Survival, place,
+    Component, Declaration, FailoverTime, Group, Lowering, Need, Site, Survival, place,
 };
 use crate::literal::{Cidr, Duration, Ip, LiteralError, Size, literal};
 use crate::localization::Words;
 use crate::model::{Meta, Setting};
-use crate::plan::{Floating, HostService, Ingress, Outside, PlatformService, Procedure, Workload};
+use crate::plan::{
+    ExternalClients, FloatingIp, HostService, Ingress, PlatformService, Procedure, Workload,
+};
 use crate::product::nginx::NginxRef;
 use crate::report::Origin;
 
@@ -89,13 +91,13 @@ pub struct Vip {
 }
 
 impl Vip {
-    pub(in crate::product) fn pause(&self) -> Option<Pause> {
-        (!self.is_external()).then(|| Pause {
+    pub(in crate::product) fn pause(&self) -> Option<FailoverTime> {
+        (!self.is_external()).then(|| FailoverTime {
             steps: vec![(
                 Duration::secs(4),
                 "another host misses three advertisements, and takes the address",
             )],
-            ..Pause::default()
+            ..FailoverTime::default()
         })
     }
 
@@ -132,7 +134,7 @@ impl Vip {
             .map(|network| Ingress {
                 group: edge.value.name().clone(),
                 port: edge.value.status().endpoint,
-                from: Outside::Network(network.value),
+                from: ExternalClients::Network(network.value),
             })
             .collect()
     }
@@ -171,13 +173,13 @@ impl Component for Vip {
                 })
                 .collect(),
             floating: edge
-                .map(|edge| Floating {
+                .map(|edge| FloatingIp {
                     ip: self.address.value,
                     group: edge.value.name().clone(),
                 })
                 .collect(),
             rule_groups: Vec::from_iter(
-                site.hosts_told
+                site.exports_host_metrics
                     .then(|| monitoring::rules(name, self.address.value)),
             ),
             groups: vec![routers],

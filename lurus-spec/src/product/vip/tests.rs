@@ -1,7 +1,7 @@
 //! Tests of addresses that move between hosts.
 
 use crate::component::Cluster;
-use crate::fixture::{APP, DATA, NODES, Web, book, cluster, codes, file};
+use crate::fixture::{APP, DATA, NODES, Web, cluster, codes, file, runbook_text};
 use crate::ip;
 use crate::model::{Certificate, Described as _, Omitted};
 use crate::product::nginx::{Nginx, NginxRef, VirtualHost};
@@ -15,8 +15,8 @@ fn the_template_reads_what_it_is_given() {
         peers: vec![String::new()],
         ..Configuration::default()
     };
-    let mistakes = check_against(include_str!("keepalived.conf.hbs"), &example);
-    assert!(mistakes.is_empty(), "{mistakes:?}");
+    let errors = check_against(include_str!("keepalived.conf.hbs"), &example);
+    assert!(errors.is_empty(), "{errors:?}");
 }
 
 /// An edge on three hosts of the network `app`, and an address that a test describes.
@@ -51,7 +51,7 @@ fn provided(networks: &[&str]) -> Cluster {
     cluster
 }
 
-fn whole(vip: Vip, edge: &NginxRef) -> Vip {
+fn full_cluster(vip: Vip, edge: &NginxRef) -> Vip {
     vip.leads_to(edge).interface("eth0")
 }
 
@@ -60,7 +60,7 @@ fn whole(vip: Vip, edge: &NginxRef) -> Vip {
 fn a_single_host_has_no_peers() {
     let (mut cluster, vip) = with(|edge| {
         let vip = Vip::new("vip", ip!("10.0.0.100")).network(APP);
-        whole(vip.on([NODES[0]]), edge)
+        full_cluster(vip.on([NODES[0]]), edge)
     });
     cluster.omit(&vip, "local");
     let text = file(
@@ -74,7 +74,7 @@ fn a_single_host_has_no_peers() {
 
 #[test]
 fn priorities_are_distinct_and_in_the_order_of_hosts() {
-    let cluster = edge(whole);
+    let cluster = edge(full_cluster);
     let priority = |host: &str| {
         let path = format!("hosts/{host}/system/etc/keepalived/keepalived.conf");
         let text = file(&cluster, &path);
@@ -91,7 +91,7 @@ fn priorities_are_distinct_and_in_the_order_of_hosts() {
 
 #[test]
 fn the_edge_listens_on_the_address_where_there_are_hosts() {
-    let cluster = edge(whole);
+    let cluster = edge(full_cluster);
     let listens = |path: &str| {
         let text = file(&cluster, path);
         text.contains("listen 10.0.0.100:443 ssl;")
@@ -106,7 +106,7 @@ fn the_edge_listens_on_the_address_where_there_are_hosts() {
 
 #[test]
 fn routers_are_heard_and_the_address_is_open() {
-    let filter = file(&edge(whole), "hosts/node-1/system/etc/nftables.conf");
+    let filter = file(&edge(full_cluster), "hosts/node-1/system/etc/nftables.conf");
     let lines = [
         "ip saddr { 10.0.0.12, 10.0.0.13 } ip daddr 10.0.0.11 ip protocol 112 accept",
         "ip saddr { 10.0.0.11, 10.0.0.12, 10.0.0.13 } ip daddr 10.0.0.11 tcp dport { 8081 } accept",
@@ -119,7 +119,7 @@ fn routers_are_heard_and_the_address_is_open() {
 
 #[test]
 fn a_target_without_hosts_cannot_give_it() {
-    let mut said = edge(whole);
+    let mut said = edge(full_cluster);
     said.omitted
         .retain(|(what, _)| matches!(what, Omitted::TargetFeature(_)));
     assert_eq!(codes(&said), ["error L0920"]);
@@ -139,7 +139,7 @@ fn a_provider_may_ask_the_edge_how_it_is() {
         let cluster = provided(networks);
         assert_eq!(codes(&cluster), Vec::<String>::new());
         let filter = file(&cluster, "hosts/node-2/system/etc/nftables.conf");
-        (filter, book(&cluster))
+        (filter, runbook_text(&cluster))
     };
     let (closed, by_port) = asked(&[]);
     assert!(!closed.contains("8081"), "{closed}");
@@ -164,19 +164,21 @@ fn an_edge_that_is_not_there_is_found_for_a_provider_too() {
 
 #[test]
 fn a_host_is_told_by_its_own_shell() {
-    let book = book(&edge(whole));
+    let runbook = runbook_text(&edge(full_cluster));
     assert!(
-        book.contains("; do ssh $host ") && book.contains("ip -4 address show dev eth0 to "),
-        "{book}"
+        runbook.contains("; do ssh $host ") && runbook.contains("ip -4 address show dev eth0 to "),
+        "{runbook}"
     );
-    assert!(!book.contains("exec -T vip-1"));
+    assert!(!runbook.contains("exec -T vip-1"));
 }
 
 #[test]
 fn each_rule_knows_its_edge() {
     let address = |ip: &str| {
         let vip = Vip::new("vip", ip.parse().unwrap());
-        codes(&edge(|_, edge| whole(vip.on(NODES).network(APP), edge)))
+        codes(&edge(|_, edge| {
+            full_cluster(vip.on(NODES).network(APP), edge)
+        }))
     };
     for good in ["10.0.0.2", "10.0.0.254"] {
         assert!(address(good).is_empty(), "{good}");
@@ -185,12 +187,12 @@ fn each_rule_knows_its_edge() {
     for bad in ["10.0.0.0", "10.0.0.255", "10.0.1.100"].iter().chain(&used) {
         assert_eq!(address(bad), ["error L1240"], "{bad}");
     }
-    let router = |id: u32| codes(&edge(|vip, edge| whole(vip, edge).router(id)));
+    let router = |id: u32| codes(&edge(|vip, edge| full_cluster(vip, edge).router(id)));
     assert!(router(1).is_empty() && router(255).is_empty());
     assert_eq!(router(0), ["error L1241"]);
     assert_eq!(router(256), ["error L1241"]);
     let on_data = Vip::new("vip", ip!("10.0.1.100")).on(NODES).network(DATA);
-    let on_data = edge(|_, edge| whole(on_data, edge));
+    let on_data = edge(|_, edge| full_cluster(on_data, edge));
     assert_eq!(codes(&on_data), ["error L1242"]);
 }
 

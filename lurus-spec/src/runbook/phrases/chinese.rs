@@ -21,7 +21,7 @@ pub(in crate::runbook) const CHINESE: Phrases = Phrases {
         format!("各目标共有的内容：[主机、连接、容灾能力以及可从备份恢复的数据]({layout})。")
     },
     picture: |cluster| format!("`cargo xtask graph {cluster} --svg` 可绘制各组件及其所在的主机。"),
-    diagram_says: "组件之间的连接（不含监控连接）：",
+    diagram_intro: "组件之间的连接（不含监控连接）：",
     known_as: |name| {
         format!(
             "该集群已改名，但在各主机上仍沿用原名 `{name}`：容器、卷、命名空间和指标均以原名命名。"
@@ -35,17 +35,17 @@ pub(in crate::runbook) const CHINESE: Phrases = Phrases {
     service: |count, summary| format!("{count} × {summary}"),
     task: |summary| format!("一次性任务：{summary}"),
 
-    front: |cluster, target| format!("{target} 上的 {cluster}"),
+    front_page_title: |cluster, target| format!("{target} 上的 {cluster}"),
     typed: "所有命令均在仓库根目录下执行。大写单词（例如 `MEMBER_ID`）需要替换为实际值；输出中的 `…` 表示省略的内容。",
     without_build: "**来不及编译？** 如果本集群由流水线部署，请把最近一次部署任务的 `program.tar.gz` 下载到仓库克隆中，然后运行 `tar -xzf program.tar.gz && export PATH=$PWD/target/program:$PATH`。",
     terms: "`spec/` 中的*描述*定义了本集群。*组件*是集群中有名称的一部分，例如一个数据库；*成员*是组件的一个实例；*存储*是保存数据的组件。",
-    wrong: "故障排查",
+    failures: "故障排查",
     status: "以下命令列出未运行的成员以及配置漂移（与描述不符之处），并给出修复命令：",
     which_is_lost: "首先查看哪些成员已停止。如果某一步要向一个成员查询其他成员的情况，请选择仍在运行的成员：",
     find: "然后在下面查找您看到的现象或告警名称。每个组件的页面都以检查开头。成员进程退出后会在数秒内重启，主机重启后也是如此；手动停止的成员会保持停止。",
     alert: "告警",
     alerts: "告警",
-    own_alerts: "不在此列表中的告警来自您自己的规则，位于 `spec/` 中。",
+    custom_alerts: "不在此列表中的告警来自您自己的规则，位于 `spec/` 中。",
     certificate_expired: |rotate| {
         format!(
             "**证书过期**（成员之间的 TLS）：运行 `{rotate} --certificates`。如果过期的是 CA 证书，改用 `--ca`。上面的 `status` 命令会指出是哪一种。"
@@ -59,39 +59,39 @@ pub(in crate::runbook) const CHINESE: Phrases = Phrases {
     },
     planned: "计划内维护",
     start: "启动",
-    platform_says: |start, front| {
+    platform_intro: |start, front| {
         format!("[逐步设置主机并启动集群]({start})。出现问题时，请看[手册首页]({front})。")
     },
     steps_of: "步骤：",
-    left_to_platform: "以下组件的功能由平台提供，因此不部署：",
-    left_one: |component, does| format!("{component}：由平台{does}。"),
+    platform_provided: "以下组件的功能由平台提供，因此不部署：",
+    delegated_component: |component, does| format!("{component}：由平台{does}。"),
 
     unsupported: "在这里不起作用的设置",
-    unmet_says: "所有部署目标共用一份描述，但并非每个目标都支持其中的全部内容。下列设置在这里不起作用，因此在这里的测试无法验证这些设置。",
-    left_out: |component| format!("不部署 {component}：它不支持该目标"),
-    whole: "全部设置",
+    unmet_intro: "所有部署目标共用一份描述，但并非每个目标都支持其中的全部内容。下列设置在这里不起作用，因此在这里的测试无法验证这些设置。",
+    omitted: |component| format!("不部署 {component}：它不支持该目标"),
+    all_settings: "全部设置",
 
     layout: "布局",
     network_head: |network, range, gateway| format!("{network}（{range}，网关 {gateway}）"),
     hosts: "主机",
     hosts_head: ["主机", "可用区", "规格"],
-    members_says: "各主机上的成员：",
+    members_intro: "各主机上的成员：",
 
     encryption: "加密",
     encryption_head: ["存储", "状态", "含义"],
-    encryption_means: [
+    encryption_states: [
         "全部为明文",
         "提供 TLS，但其成员和客户端仍使用明文",
         "其成员和客户端使用 TLS；仍接受明文连接",
         "拒绝明文连接",
     ],
-    nothing_plain: "主机之间没有明文连接。",
-    plain_says: "主机之间的下列连接为明文，同一网络中的任何人都能读取。",
-    plain_head: ["网络", "来源", "目标", "内容"],
-    plain_kinds: ["密码和数据", "请求", "同组成员之间的通信", "指标"],
+    no_plaintext: "主机之间没有明文连接。",
+    plaintext_intro: "主机之间的下列连接为明文，同一网络中的任何人都能读取。",
+    plaintext_header: ["网络", "来源", "目标", "内容"],
+    plaintext_kinds: ["密码和数据", "请求", "同组成员之间的通信", "指标"],
 
     flows: "允许的连接",
-    flows_says: "集群内部只有下列连接，防火墙规则根据此表生成。",
+    flows_intro: "集群内部只有下列连接，防火墙规则根据此表生成。",
     flows_head: ["来源", "目标"],
     peers: "同组成员",
     anyone: "任意外部客户端",
@@ -113,9 +113,9 @@ pub(in crate::runbook) const CHINESE: Phrases = Phrases {
         }
     },
     failover_time: |time| format!("，并在 {time} 内完成故障转移"),
-    clients_say: "对下列应用，只有其驱动及时放弃无响应的服务器，该时限才成立；多数驱动默认做不到：",
+    clients_intro: "对下列应用，只有其驱动及时放弃无响应的服务器，该时限才成立；多数驱动默认做不到：",
     client_setting: |server, setting| format!("连接 {server} 时须设置{setting}："),
-    survival_says: "该结论只考虑成员的分布，不包括复制延迟、磁盘故障和软件缺陷。",
+    survival_intro: "该结论只考虑成员的分布，不包括复制延迟、磁盘故障和软件缺陷。",
     survival_head: [
         "组件",
         "所需成员",
@@ -124,7 +124,7 @@ pub(in crate::runbook) const CHINESE: Phrases = Phrases {
         "使其停止服务的最小故障",
     ],
     serves_with: |what, at_least, of| format!("{what}：{of} 个中至少 {at_least} 个"),
-    goes_on_without: |names| format!("失去 {names} 时继续服务"),
+    optional_dependencies: |names| format!("失去 {names} 时继续服务"),
     stopped_by: |hosts, cause, what, [left, of, at_least]| {
         let stops = cause.map_or_default(|cause| format!("，导致 {cause} 停止"));
         format!(
@@ -133,18 +133,18 @@ pub(in crate::runbook) const CHINESE: Phrases = Phrases {
         )
     },
     no_loss: "无",
-    dependents_says: "组件停止时，依赖它的组件也会停止：",
+    dependents_intro: "组件停止时，依赖它的组件也会停止：",
     accepted: |claim, components| format!("{claim}；以下组件可以停止：{components}"),
 
     no_backups: "集群没有备份：误删的数据，以及在所有成员上同时丢失的数据，都无法找回。",
-    comes_back: "可恢复的数据",
+    recovery_title: "可恢复的数据",
     no_recovery_claim: "描述中没有声明数据恢复目标。下表列出当前备份所能达到的程度。",
-    comes_back_says: |[lost, took]| {
+    recovery_intro: |[lost, took]| {
         format!(
             "以下组件的数据可以从备份中恢复。RPO（恢复点目标）是最多丢失多长时间的数据，RTO（恢复时间目标）是恢复所需的最长时间。计算值根据备份计划和数据量得出。恢复演练会在不影响运行中集群的情况下还原备份，并测量实际值（单位为秒）：`{lost}` 和 `{took}`。"
         )
     },
-    comes_back_head: [
+    recovery_header: [
         "组件",
         "恢复来源",
         "RPO（声明值）",
@@ -152,18 +152,18 @@ pub(in crate::runbook) const CHINESE: Phrases = Phrases {
         "RTO（声明值）",
         "RTO（计算值）",
     ],
-    copies_on: |backups, hosts, beside| {
+    backups_on: |backups, hosts, beside| {
         let beside =
             beside.map_or_default(|names| format!("{names} 也有成员在同一主机上，会同时失去。"));
         format!(
             "**{backups}** 的备份保存在 {hosts} 上。失去这些备份时，失去的是历史，而不是数据：其他主机上的成员仍有最新状态，但在生成新的备份之前，无法恢复到更早的状态。{beside}"
         )
     },
-    copies_outside: |backups| {
+    backups_offsite: |backups| {
         format!("**{backups}** 的备份保存在集群之外，即使集群的所有主机都丢失，备份仍然存在。")
     },
-    keys_kept: |keys| format!("恢复的数据还需要以下密钥，它们不在任何备份中：{keys}。"),
-    pass_kept: |backups, place| match place {
+    key_storage: |keys| format!("恢复的数据还需要以下密钥，它们不在任何备份中：{keys}。"),
+    passphrase_storage: |backups, place| match place {
         Some(place) => format!(
             "**{backups}** 的备份已加密。其口令在集群之外也有保存：{place}。没有口令，就无法恢复任何数据。"
         ),
@@ -173,10 +173,10 @@ pub(in crate::runbook) const CHINESE: Phrases = Phrases {
     },
     may_be_lost: "以下数据没有备份，可以丢失：",
     lost_one: |component, why| format!("**{component}**：{why}"),
-    not_copied: |names| format!("以下组件的数据没有备份：{names}。"),
+    not_backed_up: |names| format!("以下组件的数据没有备份：{names}。"),
 
     order: "部署顺序",
-    order_says: "主机可以按任意顺序开机：成员会一直重试，直到其依赖就绪。首次部署时，按以下顺序启动组件。同一组件的所有成员一起启动，因为有些成员要与其他成员一起运行才会健康。前置组件都健康且检查通过后，再启动下一个组件；互不依赖的组件可以同时启动。变更也按此顺序进行，但每次只处理一台主机；移除组件时顺序相反。其他组件全部运行后，Prometheus 的检查才会通过。首次接入用户之前，先用接近真实的流量进行压力测试，并确认没有告警触发。",
+    order_intro: "主机可以按任意顺序开机：成员会一直重试，直到其依赖就绪。首次部署时，按以下顺序启动组件。同一组件的所有成员一起启动，因为有些成员要与其他成员一起运行才会健康。前置组件都健康且检查通过后，再启动下一个组件；互不依赖的组件可以同时启动。变更也按此顺序进行，但每次只处理一台主机；移除组件时顺序相反。其他组件全部运行后，Prometheus 的检查才会通过。首次接入用户之前，先用接近真实的流量进行压力测试，并确认没有告警触发。",
     order_one: |step| {
         let OrderStep {
             component,
@@ -199,8 +199,8 @@ pub(in crate::runbook) const CHINESE: Phrases = Phrases {
     host: super::HostPhrases {
         title: "重启或摘除主机",
         reboot: "逐台重启主机：先切走主节点角色并停止成员，所有检查通过后再处理下一台。`--all` 或 `--needed` 可选择主机，`--plan` 只显示步骤。命令中断后重新执行即可。如果主机本身不健康，请加上 `--anyway`：",
-        take_out: "摘除主机以便维护。其成员保持停止（重启主机后也是如此），定时任务会被跳过。除非设置静默，否则相关告警会触发：",
-        put_back: "让主机恢复服务。如果期间用 `--without` 部署过，请随后执行 `rollout`：",
+        drain: "摘除主机以便维护。其成员保持停止（重启主机后也是如此），定时任务会被跳过。除非设置静默，否则相关告警会触发：",
+        undrain: "让主机恢复服务。如果期间用 `--without` 部署过，请随后执行 `rollout`：",
         columns: ["摘除的主机", "期间不可用的组件"],
         automatic: |host| {
             format!(
@@ -240,7 +240,7 @@ pub(in crate::runbook) const CHINESE: Phrases = Phrases {
         "预期输出包含：",
         "每条命令的预期输出包含：",
     ],
-    prints_words: [
+    prints_inline: [
         |words| format!("预期输出 {words}："),
         |words| format!("每条命令预期输出 {words}："),
         |words| format!("预期输出包含 {words}："),
@@ -251,24 +251,24 @@ pub(in crate::runbook) const CHINESE: Phrases = Phrases {
     prints_nothing: "预期没有输出：",
     times: |words, number| format!("{number} 次 {words}"),
     pages_at: |address| format!("其页面位于 <{address}>。"),
-    stops_too: |list| format!("它停止时，[依赖它的组件]({list})也会停止。"),
+    also_stops: |list| format!("它停止时，[依赖它的组件]({list})也会停止。"),
 
     secrets: "密钥",
-    secrets_says: |cluster| {
+    secrets_intro: |cluster| {
         format!(
             "生成的文件不包含密钥的值。`cargo xtask secrets {cluster}` 会生成缺少的密钥，不会修改已有的密钥。本手册中的命令无需在命令行上提供密钥，成员的环境变量中已有。"
         )
     },
     secrets_head: ["环境变量", "用途"],
-    given_says: |cluster, file| {
+    provided_intro: |cluster, file| {
         format!(
             "以下密钥由第三方提供，无法自动生成。请将每个值原样写入 `generated/{cluster}/{file}` 中对应行的 `=` 之后，不加引号，然后运行 `cargo xtask secrets {cluster}`。缺少密钥时，需要该密钥的程序不会启动。"
         )
     },
-    given_head: ["行", "从何处获取"],
+    provided_header: ["行", "从何处获取"],
 
     change_secret: "轮换密钥",
-    change_secret_says: |cluster, file| {
+    change_secret_intro: |cluster, file| {
         format!(
             "`cargo xtask secrets rotate` 会生成新值，并交给所有使用该密钥的成员。开始之前，它会列出每个步骤以及客户端受到的影响，并请您确认。最后一步完成之前，旧值一直保留在 `generated/{cluster}/{file}` 中：如果命令中断，重新运行即可继续。如果新值由第三方提供，或者您想自行指定，请先将其写入该文件。`NAME` 替换为密钥的环境变量；省略则更换全部密钥："
         )

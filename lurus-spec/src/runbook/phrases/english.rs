@@ -24,7 +24,7 @@ pub(in crate::runbook) const ENGLISH: Phrases = Phrases {
     picture: |cluster| {
         format!("`cargo xtask graph {cluster} --svg` draws the components and their hosts.")
     },
-    diagram_says: "Connections between components, without those of monitoring:",
+    diagram_intro: "Connections between components, without those of monitoring:",
     known_as: |name| {
         format!(
             "This cluster was renamed, but its hosts still use the former name `{name}` in the names of containers, volumes, namespaces and metrics."
@@ -45,18 +45,18 @@ pub(in crate::runbook) const ENGLISH: Phrases = Phrases {
     service: |count, summary| format!("{count} × {summary}"),
     task: |summary| format!("a task that {summary}"),
 
-    front: |cluster, target| format!("{cluster} on {target}"),
+    front_page_title: |cluster, target| format!("{cluster} on {target}"),
     typed: "Run all commands in the root of the repository. Replace words in capitals, such as `MEMBER_ID`, with your own values. `…` in an output stands for omitted text.",
     without_build: "**No time to build?** If a pipeline deploys this cluster, download `program.tar.gz` from its last deploy job into a clone, and run `tar -xzf program.tar.gz && export PATH=$PWD/target/program:$PATH`.",
     terms: "The *description* in `spec/` defines this cluster. A *component* is a named part of it, such as a database; a *member* is one instance of a component; a *store* is a component that holds data.",
-    wrong: "Troubleshooting",
+    failures: "Troubleshooting",
     status: "Start here. This command reports members that are down, and drift (anything that differs \
      from the description), with the commands that fix them:",
     which_is_lost: "First see which members are down. Where a step asks a member about the others, ask one that runs:",
     find: "Then find your symptom or the name of the alert below. Each component's page begins with its health check. A member that crashes is restarted within seconds, and also after its host reboots; one that was stopped by hand stays stopped.",
     alert: "Alert",
     alerts: "Alerts",
-    own_alerts: "Alerts that are not in this list come from your own rules, in `spec/`.",
+    custom_alerts: "Alerts that are not in this list come from your own rules, in `spec/`.",
     certificate_expired: |rotate| {
         format!(
             "**Certificate expired** (TLS between members): run `{rotate} --certificates`. If the CA certificate has expired, use `--ca` instead. The `status` command above says which."
@@ -70,38 +70,38 @@ pub(in crate::runbook) const ENGLISH: Phrases = Phrases {
     },
     planned: "Planned maintenance",
     start: "Start",
-    platform_says: |start, front| {
+    platform_intro: |start, front| {
         format!(
             "[Set up the hosts and start the cluster]({start}), step by step. If something is wrong, see the [runbook's front page]({front})."
         )
     },
     steps_of: "Steps:",
-    left_to_platform: "The platform replaces these components, so they are not deployed:",
-    left_one: |component, does| format!("{component}: the platform {does}."),
+    platform_provided: "The platform replaces these components, so they are not deployed:",
+    delegated_component: |component, does| format!("{component}: the platform {does}."),
 
     unsupported: "Settings that have no effect here",
-    unmet_says: "All targets share one description, but not every target supports all of it. These settings have no effect here, so a test here does not cover them.",
-    left_out: |component| format!("{component} is not deployed: it does not support this target"),
-    whole: "all settings",
+    unmet_intro: "All targets share one description, but not every target supports all of it. These settings have no effect here, so a test here does not cover them.",
+    omitted: |component| format!("{component} is not deployed: it does not support this target"),
+    all_settings: "all settings",
 
     layout: "Layout",
     network_head: |network, range, gateway| format!("{network} ({range}, gateway {gateway})"),
     hosts: "Hosts",
     hosts_head: ["host", "zone", "size"],
-    members_says: "The members on each host:",
+    members_intro: "The members on each host:",
 
     encryption: "Encryption",
     encryption_head: ["store", "state", "meaning"],
-    encryption_means: [
+    encryption_states: [
         "all traffic is plaintext",
         "it accepts TLS, but its members and clients still use plaintext",
         "its members and clients use TLS; it still accepts plaintext connections",
         "it rejects plaintext connections",
     ],
-    nothing_plain: "All connections between hosts are encrypted.",
-    plain_says: "These connections between hosts are not encrypted. Anyone on their network can read them.",
-    plain_head: ["network", "from", "to", "carries"],
-    plain_kinds: [
+    no_plaintext: "All connections between hosts are encrypted.",
+    plaintext_intro: "These connections between hosts are not encrypted. Anyone on their network can read them.",
+    plaintext_header: ["network", "from", "to", "carries"],
+    plaintext_kinds: [
         "passwords and data",
         "requests",
         "traffic between peers",
@@ -109,7 +109,7 @@ pub(in crate::runbook) const ENGLISH: Phrases = Phrases {
     ],
 
     flows: "Allowed connections",
-    flows_says: "These are all connections inside the cluster. The firewall rules are generated from this table.",
+    flows_intro: "These are all connections inside the cluster. The firewall rules are generated from this table.",
     flows_head: ["from", "to"],
     peers: "its peers",
     anyone: "anyone outside",
@@ -122,9 +122,9 @@ pub(in crate::runbook) const ENGLISH: Phrases = Phrases {
     no_claim: "The description declares no fault tolerance. The table shows what the current layout survives.",
     claim: lost,
     failover_time: |time| format!(", with a failover within {time}"),
-    clients_say: "The time holds for these applications only if their drivers give up on a silent server in time, which few do by default:",
+    clients_intro: "The time holds for these applications only if their drivers give up on a silent server in time, which few do by default:",
     client_setting: |server, setting| format!("For {server}, set {setting} in: "),
-    survival_says: "This covers only the placement of members, not replication lag, disk failures or software bugs.",
+    survival_intro: "This covers only the placement of members, not replication lag, disk failures or software bugs.",
     survival_head: [
         "component",
         "needs",
@@ -133,7 +133,7 @@ pub(in crate::runbook) const ENGLISH: Phrases = Phrases {
         "smallest failure that stops it",
     ],
     serves_with: |what, at_least, of| format!("{what}: {at_least} of {of}"),
-    goes_on_without: |names| format!("keeps running without {names}"),
+    optional_dependencies: |names| format!("keeps running without {names}"),
     stopped_by: |hosts, cause, what, [left, of, at_least]| {
         let plural = if hosts.len() == 1 { "" } else { "s" };
         let stops = cause.map_or_default(|cause| format!(", which stops {cause}"));
@@ -147,18 +147,18 @@ pub(in crate::runbook) const ENGLISH: Phrases = Phrases {
         )
     },
     no_loss: "none",
-    dependents_says: "If a component is down, so are its dependents:",
+    dependents_intro: "If a component is down, so are its dependents:",
     accepted: |claim, components| format!("{claim}; these components may stop: {components}"),
 
     no_backups: "The cluster has no backups: data that is deleted by mistake, or lost on all its members, cannot be restored.",
-    comes_back: "Backup coverage",
+    recovery_title: "Backup coverage",
     no_recovery_claim: "The description declares no recovery objectives. The table shows what the current backups achieve.",
-    comes_back_says: |[lost, took]| {
+    recovery_intro: |[lost, took]| {
         format!(
             "The data of these components can be restored from backups. The RPO (recovery point objective) is how much recent data may be lost; the RTO (recovery time objective) is how long a restore may take. The estimates follow from the schedules and the size of the data. Restore tests run alongside the cluster and measure the real figures, in seconds: `{lost}` and `{took}`."
         )
     },
-    comes_back_head: [
+    recovery_header: [
         "component",
         "restored from",
         "RPO, declared",
@@ -166,7 +166,7 @@ pub(in crate::runbook) const ENGLISH: Phrases = Phrases {
         "RTO, declared",
         "RTO, estimated",
     ],
-    copies_on: |backups, hosts, beside| {
+    backups_on: |backups, hosts, beside| {
         let beside = beside.map_or_default(|names| {
             format!(" Members of {names} run there too, so they are lost at the same time.")
         });
@@ -174,13 +174,15 @@ pub(in crate::runbook) const ENGLISH: Phrases = Phrases {
             "**{backups}** stores the backups on {hosts}. If they are lost, members on other hosts still have the current data, but no earlier state can be restored until there are new backups.{beside}"
         )
     },
-    copies_outside: |backups| {
+    backups_offsite: |backups| {
         format!(
             "**{backups}** stores the backups outside the cluster, so they survive the loss of all its hosts."
         )
     },
-    keys_kept: |keys| format!("Restored data also needs these keys, which no backup has: {keys}."),
-    pass_kept: |backups, place| match place {
+    key_storage: |keys| {
+        format!("Restored data also needs these keys, which no backup has: {keys}.")
+    },
+    passphrase_storage: |backups, place| match place {
         Some(place) => format!(
             "The backups in **{backups}** are encrypted. Their passphrase is also stored outside the cluster: {place}. Without it, nothing can be restored."
         ),
@@ -190,10 +192,10 @@ pub(in crate::runbook) const ENGLISH: Phrases = Phrases {
     },
     may_be_lost: "This data has no backup and may be lost:",
     lost_one: |component, why| format!("**{component}**: {why}"),
-    not_copied: |names| format!("The data of these components has no backup: {names}."),
+    not_backed_up: |names| format!("The data of these components has no backup: {names}."),
 
     order: "Deployment order",
-    order_says: "Hosts may boot in any order: members retry until their dependencies are ready. For the first deployment, start the components in the order below. Start all members of a component together, because some become healthy only with their peers. Start a component when its dependencies are healthy and their checks pass; components that do not depend on each other may start together. Apply changes in the same order, but one host at a time. Remove components in the reverse order. The checks of Prometheus pass only when everything else runs. Before the first users arrive, run a load test with realistic traffic and make sure that no alert fires.",
+    order_intro: "Hosts may boot in any order: members retry until their dependencies are ready. For the first deployment, start the components in the order below. Start all members of a component together, because some become healthy only with their peers. Start a component when its dependencies are healthy and their checks pass; components that do not depend on each other may start together. Apply changes in the same order, but one host at a time. Remove components in the reverse order. The checks of Prometheus pass only when everything else runs. Before the first users arrive, run a load test with realistic traffic and make sure that no alert fires.",
     order_one: |step| {
         let OrderStep {
             component,
@@ -220,8 +222,8 @@ pub(in crate::runbook) const ENGLISH: Phrases = Phrases {
     host: super::HostPhrases {
         title: "Reboot a host, or take it out",
         reboot: "Reboot hosts, one at a time. Leaders move away and members stop first, and all checks pass before the next host. `--all` or `--needed` chooses the hosts, and `--plan` only shows the steps. If the command is interrupted, run it again. If the host is unhealthy, add `--anyway`:",
-        take_out: "Take a host out for maintenance. Its members stay stopped, also across reboots, and its scheduled runs are skipped. Alerts for them fire unless you silence them:",
-        put_back: "Put it back. If you deployed `--without` it meanwhile, run `rollout` afterwards:",
+        drain: "Take a host out for maintenance. Its members stay stopped, also across reboots, and its scheduled runs are skipped. Alerts for them fire unless you silence them:",
+        undrain: "Put it back. If you deployed `--without` it meanwhile, run `rollout` afterwards:",
         columns: ["While this host is out", "this is unavailable"],
         automatic: |host| {
             format!(
@@ -261,7 +263,7 @@ pub(in crate::runbook) const ENGLISH: Phrases = Phrases {
         "The output includes:",
         "The output of each includes:",
     ],
-    prints_words: [
+    prints_inline: [
         |words| format!(" Expect {words}:"),
         |words| format!(" Expect {words} from each:"),
         |words| format!(" The output includes {words}:"),
@@ -272,24 +274,24 @@ pub(in crate::runbook) const ENGLISH: Phrases = Phrases {
     prints_nothing: " Expect no output:",
     times: |words, number| format!("{words} {number} times"),
     pages_at: |address| format!("Its web interface is at <{address}>."),
-    stops_too: |list| format!("If it is down, so are [its dependents]({list})."),
+    also_stops: |list| format!("If it is down, so are [its dependents]({list})."),
 
     secrets: "Secrets",
-    secrets_says: |cluster| {
+    secrets_intro: |cluster| {
         format!(
             "Generated files contain no secret values. `cargo xtask secrets {cluster}` creates missing secrets and never changes existing ones. The commands in this runbook need no secrets on the command line: members have them in their environment."
         )
     },
     secrets_head: ["variable", "purpose"],
-    given_says: |cluster, file| {
+    provided_intro: |cluster, file| {
         format!(
             "These secrets come from third parties and cannot be generated. Write each value into `generated/{cluster}/{file}`, after the `=` of its line, unchanged and without quotes. Then run `cargo xtask secrets {cluster}`. Programs do not start while a secret that they need is missing."
         )
     },
-    given_head: ["line", "where to get it"],
+    provided_header: ["line", "where to get it"],
 
     change_secret: "Rotate a secret",
-    change_secret_says: |cluster, file| {
+    change_secret_intro: |cluster, file| {
         format!(
             "`cargo xtask secrets rotate` generates a new value and deploys it to every member that uses the secret. It first prints the steps and their impact on clients, and asks for confirmation. The old value stays in `generated/{cluster}/{file}` until the last step has finished: if the command is interrupted, run it again to resume. If a third party issues the value, or you want to choose it, write it into that file first. Replace `NAME` with the secret's variable, or leave it out to rotate all secrets:"
         )

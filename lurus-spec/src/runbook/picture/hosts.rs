@@ -6,12 +6,12 @@
 use std::collections::BTreeMap;
 
 use super::svg::{Area, Drawing};
-use super::{Host, Topology, fitted};
+use super::{Host, Topology, truncate};
 
 /// More hosts than this are drawn as groups of equal ones.
-const MOST_HOSTS: usize = 48;
+const MAX_HOSTS: usize = 48;
 /// More groups than this are counted and not drawn.
-const MOST_GROUPS: usize = 30;
+const MAX_GROUPS: usize = 30;
 /// Zones side by side.
 const ZONES: usize = 4;
 
@@ -49,7 +49,7 @@ struct Card {
 impl Layout {
     /// `order` lists the components from what users reach to what it needs. So many pixels are above the cards.
     pub(super) fn of(topology: &Topology, order: &[usize], above: usize) -> Self {
-        let drawn = if topology.hosts.len() > MOST_HOSTS {
+        let drawn = if topology.hosts.len() > MAX_HOSTS {
             grouped(topology)
         } else {
             topology.hosts.clone()
@@ -57,8 +57,8 @@ impl Layout {
         let members = || drawn.iter().flat_map(|host| &host.members);
         let longest = members().map(|(_, name)| name.chars().count()).max();
         let chip_width = (longest.unwrap_or(0) * CHIP_TEXT + 12).clamp(70, 160);
-        let most = drawn.iter().map(|host| host.members.len()).max();
-        let columns = match most.unwrap_or(0) {
+        let max = drawn.iter().map(|host| host.members.len()).max();
+        let columns = match max.unwrap_or(0) {
             0..=26 => 2,
             27..=60 => 3,
             _ => 4,
@@ -201,7 +201,7 @@ impl Layout {
                     };
                     let class = drawing.colour(*component);
                     drawing.area(chip, 5, &class);
-                    let name = fitted(name, self.chip_width, CHIP_TEXT);
+                    let name = truncate(name, self.chip_width, CHIP_TEXT);
                     drawing.text(chip.middle(), chip.y + 15, "chip", &name);
                 }
                 top += CHIP_HEIGHT + CHIP_GAP;
@@ -218,14 +218,14 @@ fn best_columns(
     above: usize,
 ) -> usize {
     let counts = zones.iter().map(|(_, cards)| cards.len());
-    let most = counts.max().unwrap_or(1);
+    let max = counts.max().unwrap_or(1);
     let cards = zones.iter().flat_map(|(_, cards)| cards);
     let heights = cards.map(|one| one.area.height + CARD_GAP);
     let height = heights.max().unwrap_or(1);
     let bands = zones.len().div_ceil(beside.max(1));
-    let best = (1..=most.max(1)).min_by_key(|columns| {
+    let best = (1..=max.max(1)).min_by_key(|columns| {
         let wide = beside * columns * (card_width + CARD_GAP);
-        let high = bands * most.div_ceil(*columns) * height;
+        let high = bands * max.div_ceil(*columns) * height;
         wide.abs_diff(above + high)
     });
     best.unwrap_or(1)
@@ -235,9 +235,9 @@ fn best_columns(
 /// each card.
 fn grouped(topology: &Topology) -> Vec<Host> {
     /// Hosts are alike if they have the same size and the same number of members of each component.
-    type Likeness<'a> = (&'a str, BTreeMap<usize, usize>);
-    let mut groups: Vec<(Likeness<'_>, Vec<&Host>)> = Vec::new();
-    let mut known: BTreeMap<Likeness<'_>, usize> = BTreeMap::new();
+    type HostShape<'a> = (&'a str, BTreeMap<usize, usize>);
+    let mut groups: Vec<(HostShape<'_>, Vec<&Host>)> = Vec::new();
+    let mut known: BTreeMap<HostShape<'_>, usize> = BTreeMap::new();
     for host in &topology.hosts {
         let mut carried = BTreeMap::new();
         for (component, _) in &host.members {
@@ -250,10 +250,10 @@ fn grouped(topology: &Topology) -> Vec<Host> {
         });
         groups[index].1.push(host);
     }
-    let more = groups.iter().skip(MOST_GROUPS);
+    let more = groups.iter().skip(MAX_GROUPS);
     let rest: usize = more.map(|(_, hosts)| hosts.len()).sum();
-    let shown = groups.iter().take(MOST_GROUPS);
-    let mut drawn: Vec<Host> = shown
+    let visible = groups.iter().take(MAX_GROUPS);
+    let mut drawn: Vec<Host> = visible
         .map(|((size, carried), hosts)| group(topology, size, carried, hosts))
         .collect();
     if rest > 0 {

@@ -100,13 +100,13 @@ impl Layers {
                 // Pushed to the right where there is no room, and to the left; between the two is room as well.
                 let mut right = wanted.clone();
                 for index in 1..row.len() {
-                    let least = right[index - 1] + apart(row[index - 1], row[index]);
-                    right[index] = right[index].max(least);
+                    let min = right[index - 1] + apart(row[index - 1], row[index]);
+                    right[index] = right[index].max(min);
                 }
                 let mut left = wanted;
                 for index in (1..row.len()).rev() {
-                    let most = left[index] - apart(row[index - 1], row[index]);
-                    left[index - 1] = left[index - 1].min(most);
+                    let max = left[index] - apart(row[index - 1], row[index]);
+                    left[index - 1] = left[index - 1].min(max);
                 }
                 for ((slot, right), left) in row.iter().zip(right).zip(left) {
                     middles.insert(*slot, i64::midpoint(left, right));
@@ -151,8 +151,8 @@ impl Layers {
         let neighbours = self.neighbours(down);
         for row in self.in_order(down) {
             let before = if down { row - 1 } else { row + 1 };
-            let before = places(&self.rows[before]);
-            let own = places(&self.rows[row]);
+            let before = positions(&self.rows[before]);
+            let own = positions(&self.rows[row]);
             // The sort keeps the order of equals, so that nothing moves without a reason.
             self.rows[row].sort_by_cached_key(|slot| {
                 let near = neighbours.get(slot).into_iter().flatten();
@@ -168,7 +168,7 @@ impl Layers {
 }
 
 /// How far along its layer each slot stands, in thousandths.
-fn places(row: &[Slot]) -> BTreeMap<Slot, usize> {
+fn positions(row: &[Slot]) -> BTreeMap<Slot, usize> {
     (0..)
         .zip(row)
         .map(|(index, slot): (usize, &Slot)| (*slot, (index * 2 + 1) * 500 / row.len()))

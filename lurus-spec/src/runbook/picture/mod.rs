@@ -64,7 +64,7 @@ const PART_GAP: usize = 36;
 /// More nodes than this in a row make a picture that is wider than a page.
 const ROW: usize = 8;
 /// Above this number of components, the graph is unreadable: they are drawn as a legend without lines.
-pub(super) const MOST_COMPONENTS: usize = 40;
+pub(super) const MAX_COMPONENTS: usize = 40;
 
 pub(super) fn draw(topology: &Topology) -> String {
     let graph = Graph::of(topology);
@@ -125,7 +125,7 @@ struct Graph {
 impl Graph {
     fn of(topology: &Topology) -> Self {
         let none = BTreeSet::new();
-        let flows = if topology.components.len() > MOST_COMPONENTS {
+        let flows = if topology.components.len() > MAX_COMPONENTS {
             &none
         } else {
             &topology.flows
@@ -152,7 +152,7 @@ impl Graph {
     /// Places connected components side by side, starting in one common bottom row. Unconnected ones fill that row and
     /// the rows below it. Returns the number of rows.
     fn place(&mut self, flows: &BTreeSet<(usize, usize)>) -> usize {
-        let all = together(self.nodes.len(), flows).into_iter();
+        let all = connected_components(self.nodes.len(), flows).into_iter();
         let (joined, alone): (Vec<_>, Vec<_>) = all.partition(|part| part.len() > 1);
         let parts = joined.into_iter().map(|part| {
             let place = |node: &usize| part.binary_search(node).ok();
@@ -193,15 +193,15 @@ impl Graph {
         }
         let mut row = ground;
         let mut left = self.width + if self.width > 0 { PART_GAP } else { 0 };
-        let mut room = ROW.saturating_sub(on_ground);
+        let mut free_space = ROW.saturating_sub(on_ground);
         for node in alone.into_iter().flatten() {
-            if room == 0 {
-                (row, left, room) = (row + 1, 0, ROW);
+            if free_space == 0 {
+                (row, left, free_space) = (row + 1, 0, ROW);
             }
             self.nodes[node] = (row, left + self.node_width / 2);
             self.width = self.width.max(left + self.node_width);
             left += self.node_width + NODE_GAP;
-            room -= 1;
+            free_space -= 1;
         }
         if self.nodes.is_empty() { 0 } else { row + 1 }
     }
@@ -262,7 +262,7 @@ impl Graph {
                 }
             }
             drawing.area(from, NODE_HEIGHT / 2, "outside");
-            let name = fitted(outside, from.width, NAME_WIDTH);
+            let name = truncate(outside, from.width, NAME_WIDTH);
             drawing.text(from.middle(), from.y + 24, "node", &name);
         }
         for (index, component) in topology.components.iter().enumerate() {
@@ -281,7 +281,7 @@ impl Graph {
 }
 
 /// Connected nodes, the largest part first; each part is sorted.
-fn together(nodes: usize, flows: &BTreeSet<(usize, usize)>) -> Vec<Vec<usize>> {
+fn connected_components(nodes: usize, flows: &BTreeSet<(usize, usize)>) -> Vec<Vec<usize>> {
     let mut part: Vec<usize> = (0..nodes).collect();
     for (from, to) in flows {
         let (kept, merged) = (part[*from].min(part[*to]), part[*from].max(part[*to]));
@@ -303,9 +303,9 @@ fn together(nodes: usize, flows: &BTreeSet<(usize, usize)>) -> Vec<Vec<usize>> {
 fn draw_node(drawing: &mut Drawing, component: &Component, index: usize, area: Area) {
     let class = drawing.colour(index);
     drawing.area(area, 6, &class);
-    let name = fitted(&component.name, area.width, NAME_WIDTH);
+    let name = truncate(&component.name, area.width, NAME_WIDTH);
     drawing.text(area.middle(), area.y + 17, "node", &name);
-    let caption = fitted(&caption(component), area.width, CAPTION_WIDTH);
+    let caption = truncate(&caption(component), area.width, CAPTION_WIDTH);
     drawing.text(area.middle(), area.y + 32, "kind soft", &caption);
 }
 
@@ -323,12 +323,12 @@ fn caption(component: &Component) -> String {
 }
 
 /// Text that is cut where it would leave its box; a character of it is about so many pixels wide.
-fn fitted(text: &str, width: usize, per_character: usize) -> String {
-    let most = width.saturating_sub(8) / per_character.max(1);
-    if text.chars().count() <= most {
+fn truncate(text: &str, width: usize, per_character: usize) -> String {
+    let max = width.saturating_sub(8) / per_character.max(1);
+    if text.chars().count() <= max {
         return text.to_owned();
     }
-    let mut cut: String = text.chars().take(most.saturating_sub(1)).collect();
+    let mut cut: String = text.chars().take(max.saturating_sub(1)).collect();
     cut.push('…');
     cut
 }

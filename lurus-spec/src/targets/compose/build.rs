@@ -2,12 +2,12 @@
 //!
 //! Compose builds all services at once. With the containerd image store, Docker before 29.3 fails if two of them have the same image.
 
-use super::{Delivery, Deployed, Helper};
+use super::{Delivery, DeployedMember, Helper};
 use crate::plan::{Kind, Workload};
 use crate::targets::dockerfile;
 use crate::yaml::{Node, map};
 
-impl Deployed<'_> {
+impl DeployedMember<'_> {
     /// The `build` of the member's service; `None` if its image is pulled, or built by another service.
     pub(super) fn build(&self) -> Option<Node> {
         self.workload.to_build()?;

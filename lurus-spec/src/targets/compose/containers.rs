@@ -58,8 +58,9 @@ impl Container {
         // An image that Compose has built has the labels of its project and service, and passes them on to whatever `docker run` starts
         // from it. Only the containers that Compose has made have this label.
         let made = "label=com.docker.compose.oneoff".to_owned();
-        let own = project.map(|project| format!("label=com.docker.compose.project={project}"));
-        let filters = own.into_iter().chain([made]);
+        let project_filter =
+            project.map(|project| format!("label=com.docker.compose.project={project}"));
+        let filters = project_filter.into_iter().chain([made]);
         let filters = filters.flat_map(|filter| ["--filter".to_owned(), filter]);
         let list = ["ps", "--all", "--format", format].map(str::to_owned);
         list.into_iter().chain(filters).collect()
@@ -178,7 +179,8 @@ impl ObservedContainer {
                 image: fields.next()?,
                 service: fields.next()?,
                 files: fields.next()?,
-                container: Container::line(line).filter(|own| !Helper::is_one(&own.service))?,
+                container: Container::line(line)
+                    .filter(|candidate| !Helper::is_one(&candidate.service))?,
             })
         });
         lines.collect()
@@ -210,14 +212,14 @@ pub fn shortfalls<'s>(
     containers: &[Container],
 ) -> BTreeMap<&'s str, String> {
     let shortfall = |service: &str, kind| {
-        let own = containers.iter();
-        let mut own = own
+        let service_containers = containers.iter();
+        let mut service_containers = service_containers
             .filter(|container| container.service == service)
             .peekable();
-        if own.peek().is_none() {
+        if service_containers.peek().is_none() {
             return Some("not created".to_owned());
         }
-        own.find_map(|container| container.shortfall(kind))
+        service_containers.find_map(|container| container.shortfall(kind))
     };
     let services = services.into_iter();
     services
@@ -255,8 +257,8 @@ mod tests {
         let filters = |project| Container::list_as(project, "")[4..].join(" ");
         let made = "--filter label=com.docker.compose.oneoff";
         assert_eq!(filters(None), made);
-        let own = format!("--filter label=com.docker.compose.project=a {made}");
-        assert_eq!(filters(Some("a")), own);
+        let project_filter = format!("--filter label=com.docker.compose.project=a {made}");
+        assert_eq!(filters(Some("a")), project_filter);
     }
 
     #[test]
@@ -270,7 +272,7 @@ mod tests {
     }
 
     /// As Docker 20.10 and Compose 2.26 print them, of a project with two services.
-    const MADE: &str = "\
+    const SAMPLE: &str = "\
 009efbf47c15\tstore-1\trunning\tUp 2 minutes (healthy)\tstore:7.2.17-alpine\t6143f45365ae\t0e6007465eeefe9d
 16bb1d69787c\tstore-form\texited\tExited (0) 2 minutes ago\tstore:7.2.17-alpine\tb484196d9302\tc150aac409378853
 WARNING: Error loading config file: /root/.docker/config.json
@@ -288,7 +290,7 @@ services:
     depends_on: {store-1: {condition: service_started}}
     labels: {lurus.config: \"c150aac409378853\"}
 ";
-        let made = &ObservedContainer::read(&MADE.replace(change.0, change.1))[at];
+        let made = &ObservedContainer::read(&SAMPLE.replace(change.0, change.1))[at];
         let file = ComposeFile::read(file).unwrap();
         let service = &file.services[&made.container.service];
         made.differs(service, Some(digest))
@@ -296,7 +298,7 @@ services:
 
     #[test]
     fn a_container_is_compared_with_its_service() {
-        assert_eq!(ObservedContainer::read(MADE).len(), 2);
+        assert_eq!(ObservedContainer::read(SAMPLE).len(), 2);
         let same = ("", "");
         assert_eq!(differs(0, same, "6143f45365ae"), None);
         let older = Some("was made from older files".to_owned());
@@ -316,7 +318,7 @@ services:
         let image = |running: &str, described: &str| {
             let made = ObservedContainer {
                 image: running.to_owned(),
-                ..ObservedContainer::read(MADE).remove(0)
+                ..ObservedContainer::read(SAMPLE).remove(0)
             };
             let file = format!("services: {{a: {{image: \"{described}\"}}}}");
             let service = &ComposeFile::read(&file).unwrap().services["a"];

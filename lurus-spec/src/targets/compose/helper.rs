@@ -2,7 +2,7 @@
 
 use std::fmt::Display;
 
-use super::Deployed;
+use super::DeployedMember;
 use crate::plan::Text;
 use crate::yaml::Node;
 
@@ -48,7 +48,7 @@ impl Helper {
     }
 }
 
-impl Deployed<'_> {
+impl DeployedMember<'_> {
     /// A service with the member's image, variables and files that runs once. It has no command yet, and none of the keys `without`.
     pub(in crate::targets) fn one_off(&self, network: Node, without: &[&str]) -> Node {
         const OF_MEMBERS: [&str; 7] = [

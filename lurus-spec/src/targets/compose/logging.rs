@@ -1,6 +1,6 @@
 //! Where Docker puts the output of a member.
 
-use super::{Delivery, Deployed};
+use super::{Delivery, DeployedMember};
 use crate::plan::{Kind, LOG_FILE, LOG_FILES, Plan, Symbol, Workload};
 use crate::yaml::{Node, map};
 
@@ -14,7 +14,7 @@ pub(crate) fn tag(plan: &Plan, member: &str) -> String {
     format!("{}.{member}", plan.identity().project())
 }
 
-impl Deployed<'_> {
+impl DeployedMember<'_> {
     pub(super) fn logging(&self) -> Node {
         if self.delivery == Delivery::InPlace && is_journaled(self.plan, self.workload) {
             let options = map([("tag", tag(self.plan, &Symbol::OwnName.token()))]);

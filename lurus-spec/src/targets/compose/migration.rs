@@ -94,7 +94,7 @@ mod tests {
             state: Some(String::new()),
             ..Script::default()
         };
-        let mistakes = template::check_against(TEMPLATE, &script);
-        assert!(mistakes.is_empty(), "{mistakes:#?}");
+        let errors = template::check_against(TEMPLATE, &script);
+        assert!(errors.is_empty(), "{errors:#?}");
     }
 }

@@ -18,38 +18,40 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::file_tree::{File, FileTree, Impact, digest, header};
 use crate::literal::{AbsPath, Duration, Name, Size};
-use crate::plan::{Act, Cost, Kind, Member, Plan, Symbol, Text, Tls, Whose, Workload};
+use crate::plan::{
+    Cost, Kind, Member, MemberAction, Plan, Symbol, SymbolSubject, Text, Tls, Workload,
+};
 use crate::targets::client_auth::{CLIENT_AUTH, client_auth};
-use crate::targets::file_content::written;
+use crate::targets::file_content::render_file;
 use crate::targets::migration::{MIGRATION, command_digest};
 use crate::targets::numbers::{seconds, sized};
 use crate::targets::shell;
-use crate::yaml::{Form, Node, document, key, map, seq};
+use crate::yaml::{Node, Template, document, key, map, seq};
 
 pub use containers::{Container, ObservedContainer, shortfalls};
 pub(super) use helper::Helper;
 pub(super) use queries::{all_at_once, of_project};
 pub use queries::{answers, digests};
-pub(super) use read::kept;
+pub(super) use read::read_storage;
 pub use read::{ComposeFile, ComposeMount, ComposeService, ServiceKind, is_compose_file};
 pub(super) use scripts::Scripts;
 pub use scripts::{CHECK_IMAGES, FILL_SECRETS, FILLED};
 
 /// A member, and what its target decides about it.
-pub(super) struct Deployed<'a> {
+pub(super) struct DeployedMember<'a> {
     pub(super) plan: &'a Plan,
     pub(super) workload: &'a Workload,
     pub(super) member: &'a Member,
     /// Fills a symbol other than a secret.
     pub(super) fill: &'a dyn Fn(&Member, &Symbol) -> String,
     /// Whether a member is started by the same compose project.
-    pub(super) beside: &'a dyn Fn(&Member) -> bool,
+    pub(super) is_in_project: &'a dyn Fn(&Member) -> bool,
     pub(super) delivery: Delivery,
 }
 
 /// The shortest interval between two health checks of a member. Each check starts a process in a container: with 60 members on
 /// one engine, checks every five seconds keep two cores busy.
-const SELDOM: Duration = Duration::secs(10);
+const MIN_INTERVAL: Duration = Duration::secs(10);
 
 /// The second line of a host's Compose file.
 const HOW_TO_DEPLOY: &str = "\nDeploy a change with apply.sh beside this file, or with `cargo xtask rollout`: \
@@ -110,7 +112,7 @@ pub(super) fn command(
     sudo: Sudo,
     file: &str,
     member: &Member,
-    act: &Act,
+    act: &MemberAction,
     fill: &dyn Fn(&Symbol) -> String,
 ) -> Option<String> {
     // An identity, from which engines derive the names of containers, networks and volumes.
@@ -118,43 +120,45 @@ pub(super) fn command(
     let name = member.name.as_str();
     let known = ["docker", "compose", "-p", &project];
     let described = ["docker", "compose", "-f", file];
-    let with = |head: [&str; 4], words: &[&str]| shell::line(head.iter().chain(words));
+    let with = |head: [&str; 4], args: &[&str]| shell::line(head.iter().chain(args));
     Some(sudo.before(match act {
         // An engine has no scheduler, and keeps nothing about a run that has ended.
-        Act::OnHost(_)
-        | Act::Forget
-        | Act::LastRun
-        | Act::Pause
-        | Act::Resume
-        | Act::GiveUp
-        | Act::Visit(_) => {
+        MemberAction::OnHost(_)
+        | MemberAction::Forget
+        | MemberAction::LastRun
+        | MemberAction::Pause
+        | MemberAction::Resume
+        | MemberAction::GiveUp
+        | MemberAction::Visit(_) => {
             return None;
         }
-        Act::Logs if is_scheduled(plan, member) => return None,
+        MemberAction::Logs if is_scheduled(plan, member) => return None,
         // The fixed container name prevents two runs at the same time.
-        Act::Repeat if is_scheduled(plan, member) => {
+        MemberAction::Repeat if is_scheduled(plan, member) => {
             let called = format!("{project}-{name}");
             let run = ["run", "--rm", "--no-deps", "-T", "--name", &called, name];
             with(described, &run)
         }
-        Act::Run(words) => {
-            let words = Vec::from_iter(words.iter().map(|word| Text::fill(word, fill)));
-            with(known, &inside(&["exec", "-T", name], &words))
+        MemberAction::Run(args) => {
+            let args = Vec::from_iter(args.iter().map(|word| Text::fill(word, fill)));
+            with(known, &inside(&["exec", "-T", name], &args))
         }
-        Act::Logs => with(known, &["logs", "--tail", "50", name]),
-        Act::Stop | Act::Start | Act::Erase => return at_once(plan, sudo, file, &[member], act),
-        Act::Restart => with(known, &["restart", name]),
-        Act::Repeat => shell::line([
+        MemberAction::Logs => with(known, &["logs", "--tail", "50", name]),
+        MemberAction::Stop | MemberAction::Start | MemberAction::Erase => {
+            return at_once(plan, sudo, file, &[member], act);
+        }
+        MemberAction::Restart => with(known, &["restart", name]),
+        MemberAction::Repeat => shell::line([
             "docker",
             "start",
             "--attach",
             &format!("{project}-{name}-1"),
         ]),
         // `--use-aliases` gives it the member's name on the network, so that its peers find it.
-        Act::Instead(words) => {
-            let words: Vec<String> = words.iter().map(|word| word.resolve(fill)).collect();
+        MemberAction::Instead(args) => {
+            let args: Vec<String> = args.iter().map(|word| word.resolve(fill)).collect();
             let run = ["run", "--rm", "--no-deps", "--use-aliases", name];
-            with(described, &inside(&run, &words))
+            with(described, &inside(&run, &args))
         }
     }))
 }
@@ -165,16 +169,15 @@ pub(super) fn at_once(
     sudo: Sudo,
     file: &str,
     members: &[&Member],
-    act: &Act,
+    act: &MemberAction,
 ) -> Option<String> {
     let names: Vec<&str> = members.iter().map(|member| member.name.as_str()).collect();
     let described = ["docker", "compose", "-f", file];
-    let with =
-        |words: &[&str]| sudo.before(shell::line(described.iter().chain(words).chain(&names)));
+    let with = |args: &[&str]| sudo.before(shell::line(described.iter().chain(args).chain(&names)));
     match act {
-        Act::Stop => Some(with(&["stop"])),
-        Act::Start => Some(with(&["up", "-d", "--no-deps"])),
-        Act::Erase => {
+        MemberAction::Stop => Some(with(&["stop"])),
+        MemberAction::Start => Some(with(&["up", "-d", "--no-deps"])),
+        MemberAction::Erase => {
             let project = plan.identity().project();
             let volumes = members.iter().flat_map(|member| {
                 let workload = plan.member(&member.name).map(|(workload, _)| workload);
@@ -191,23 +194,25 @@ pub(super) fn at_once(
                 sudo.before(shell::line(rm.into_iter().chain(volumes)))
             ))
         }
-        Act::Run(_)
-        | Act::OnHost(_)
-        | Act::Logs
-        | Act::Restart
-        | Act::Repeat
-        | Act::LastRun
-        | Act::Pause
-        | Act::Resume
-        | Act::GiveUp
-        | Act::Forget
-        | Act::Instead(_)
-        | Act::Visit(_) => None,
+        MemberAction::Run(_)
+        | MemberAction::OnHost(_)
+        | MemberAction::Logs
+        | MemberAction::Restart
+        | MemberAction::Repeat
+        | MemberAction::LastRun
+        | MemberAction::Pause
+        | MemberAction::Resume
+        | MemberAction::GiveUp
+        | MemberAction::Forget
+        | MemberAction::Instead(_)
+        | MemberAction::Visit(_) => None,
     }
 }
 
 /// The members of a step that does the same to all of them; `None` if it does several things.
-pub(super) fn alike<'a>(acts: &[(&'a Member, &'a Act)]) -> Option<(&'a Act, Vec<&'a Member>)> {
+pub(super) fn uniform_action<'a>(
+    acts: &[(&'a Member, &'a MemberAction)],
+) -> Option<(&'a MemberAction, Vec<&'a Member>)> {
     let (_, first) = *acts.first()?;
     let members = acts
         .iter()
@@ -222,13 +227,13 @@ fn is_scheduled(plan: &Plan, member: &Member) -> bool {
     members.any(|one| one.name == member.name)
 }
 
-fn inside<'a>(head: &[&'a str], words: &'a [String]) -> Vec<&'a str> {
-    let words = words.iter().map(String::as_str);
-    head.iter().copied().chain(words).collect()
+fn inside<'a>(head: &[&'a str], args: &'a [String]) -> Vec<&'a str> {
+    let args = args.iter().map(String::as_str);
+    head.iter().copied().chain(args).collect()
 }
 
 /// The services of workloads whose members differ in nothing but their symbols, as they were printed for the first member.
-pub(super) type Services = BTreeMap<Name, Form<Text>>;
+pub(super) type Services = BTreeMap<Name, Template<Text>>;
 
 /// Writes the compose file of these members, each with the entries by which the target connects it, and their own files.
 /// Services are kept in `known` for the next file. Without it, each is printed on its own: the entries of its members differ.
@@ -237,7 +242,7 @@ pub(super) fn write(
     tree: &mut FileTree,
     path: &str,
     plan: &Plan,
-    members: Vec<(Deployed<'_>, Node)>,
+    members: Vec<(DeployedMember<'_>, Node)>,
     more: Node,
     mut known: Option<&mut Services>,
 ) {
@@ -286,12 +291,12 @@ pub(super) fn write(
         // All members of a workload have the same connections.
         if told.insert(&workload.name) {
             for (path, file) in deployed.connections() {
-                tree.put(path, file);
+                tree.add(path, file);
             }
         }
         // All workloads with an image share its recipe, also those of other projects in the same folder.
-        if let Some((path, file)) = deployed.recipe() {
-            tree.put_once(path, file);
+        if let Some((path, file)) = deployed.dockerfile() {
+            tree.add_once(path, file);
         }
     }
     if let Some(helpers) = more.get("services") {
@@ -312,10 +317,10 @@ pub(super) fn write(
         cost: Cost::Recreate,
         ..Impact::default()
     };
-    tree.put(path, File::with_impact(text, impact));
+    tree.add(path, File::with_impact(text, impact));
 }
 
-impl Deployed<'_> {
+impl DeployedMember<'_> {
     /// Whether the service differs from those of the other members in nothing but its symbols, wherever they are.
     fn is_like_others(&self) -> bool {
         let Workload {
@@ -336,8 +341,8 @@ impl Deployed<'_> {
     }
 
     /// The member as a compose service, with its symbols open and without the digest of its files.
-    fn service(&self, network: Node) -> Form<Text> {
-        Form::yaml(&self.definition(network), 4, Text::open)
+    fn service(&self, network: Node) -> Template<Text> {
+        Template::yaml(&self.definition(network), 4, Text::open)
     }
 
     fn definition(&self, network: Node) -> Node {
@@ -418,7 +423,7 @@ impl Deployed<'_> {
                 let path = format!("{}/{}", config_path(reader, &dir.mount), file.name);
                 let shared = programs.and_then(|programs| programs.path(dir, file));
                 let fill = |symbol: &Symbol| (self.fill)(self.member, symbol);
-                let text = written(&self.plan.cluster, &file.body, fill);
+                let text = render_file(&self.plan.cluster, &file.body, fill);
                 let cost = self.delivery.cost(&file.cost);
                 if cost >= Cost::Restart {
                     at_start.extend([&*file.name, "\0", &text, "\0"]);
@@ -431,21 +436,21 @@ impl Deployed<'_> {
                 file.impact.keys = keys.collect();
                 match shared {
                     Some(path) => tree.share(path, file),
-                    None => tree.put(path, file),
+                    None => tree.add(path, file),
                 }
             }
         }
-        for file in &self.workload.internal.former_files {
-            let text = written(&self.plan.cluster, &file.body, Symbol::token);
+        for file in &self.workload.internal.legacy_files {
+            let text = render_file(&self.plan.cluster, &file.body, Symbol::token);
             at_start.extend([&*file.name, "\0", &text, "\0"]);
         }
         (!at_start.is_empty()).then(|| digest(at_start.as_bytes())[..16].to_owned())
     }
 
     /// The file from which the image is built, if no registry has it.
-    fn recipe(&self) -> Option<(String, File)> {
+    fn dockerfile(&self) -> Option<(String, File)> {
         let build = self.workload.to_build()?;
-        let text = format!("# {}\n{}", header(&self.plan.cluster), build.recipe);
+        let text = format!("# {}\n{}", header(&self.plan.cluster), build.dockerfile);
         let file = File::text(text).read_by(self.member.name.as_str(), Cost::Recreate);
         Some((format!("{}/Dockerfile", self.build_path()), file))
     }
@@ -454,13 +459,13 @@ impl Deployed<'_> {
     fn interpolated(&self, text: &Text) -> String {
         text.resolve_with(
             |literal| literal.replace('$', "$$"),
-            |symbol| match symbol.whose() {
-                Whose::Secret(secret, spelling) => format!(
+            |symbol| match symbol.subject() {
+                SymbolSubject::Secret(secret, spelling) => format!(
                     "${{{}:?run {}}}",
                     spelling.variable(secret),
                     self.creates_secrets()
                 ),
-                Whose::Own | Whose::Named(..) => symbol.token(),
+                SymbolSubject::Current | SymbolSubject::Named(..) => symbol.token(),
             },
         )
     }
@@ -473,7 +478,7 @@ impl Deployed<'_> {
         }
     }
 
-    /// Text with the symbols that [`Deployed::interpolated`] left open.
+    /// Text with the symbols that [`DeployedMember::interpolated`] left open.
     fn filled(&self, text: &Text) -> String {
         text.resolve(|symbol| (self.fill)(self.member, symbol).replace('$', "$$"))
     }
@@ -531,7 +536,7 @@ impl Deployed<'_> {
         let command = std::iter::once("CMD".to_owned()).chain(command);
         Some(
             map([("test", seq(command))])
-                .with("interval", seconds(health.interval.max(SELDOM)))
+                .with("interval", seconds(health.interval.max(MIN_INTERVAL)))
                 .with("timeout", seconds(health.timeout))
                 .with("retries", health.retries)
                 .with("start_period", seconds(health.start_period)),
@@ -546,7 +551,7 @@ impl Deployed<'_> {
         };
         let workloads = after.iter().filter_map(|name| self.plan.workload(name));
         let members = workloads.flat_map(|workload| &workload.members);
-        let started = members.filter(|member| (self.beside)(member));
+        let started = members.filter(|member| (self.is_in_project)(member));
         map(started.map(|member| {
             let condition = map([("condition", "service_started")]);
             (member.name.to_string(), condition)

@@ -6,7 +6,7 @@
 use serde_json::json;
 
 use crate::plan::{Body, ConfigDir, ConfigFile, Cost};
-use crate::targets::compose::Deployed;
+use crate::targets::compose::DeployedMember;
 use crate::targets::shell;
 use crate::template;
 
@@ -24,7 +24,7 @@ pub(super) struct Programs {
     uid: u32,
 }
 
-impl Deployed<'_> {
+impl DeployedMember<'_> {
     /// `None` if all files of the member are in `config/`.
     pub(super) fn programs(&self) -> Option<Programs> {
         // An image that Lurus does not build may need its own entrypoint.

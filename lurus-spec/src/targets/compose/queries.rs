@@ -37,9 +37,9 @@ pub fn exit_codes_and_answers(text: &str) -> Vec<(&str, i32, &str)> {
     let separator = format!("\n{HEAD}");
     let answers = text[begin..].split(separator.as_str());
     let answers = answers.filter_map(|answer| {
-        let (head, said) = answer.split_once('\n')?;
+        let (head, output) = answer.split_once('\n')?;
         let (name, code) = head.split_once(' ')?;
-        Some((name, code.parse().unwrap_or(1), said))
+        Some((name, code.parse().unwrap_or(1), output))
     });
     answers.collect()
 }

@@ -6,7 +6,7 @@ use std::net::{IpAddr, SocketAddr};
 use serde_json::Value;
 
 use crate::model::Encryption;
-use crate::targets::Kept;
+use crate::targets::PersistentVolumes;
 use crate::targets::compose::Helper;
 use crate::yaml;
 
@@ -54,10 +54,10 @@ pub fn is_compose_file(path: &str) -> bool {
 }
 
 /// Where the services of a generated file keep their data.
-pub(crate) fn kept(path: &str, text: &str) -> Result<Kept, String> {
+pub(crate) fn read_storage(path: &str, text: &str) -> Result<PersistentVolumes, String> {
     match is_compose_file(path) {
-        true => Ok(ComposeFile::read(text)?.kept()),
-        false => Ok(Kept::default()),
+        true => Ok(ComposeFile::read(text)?.storage()),
+        false => Ok(PersistentVolumes::default()),
     }
 }
 
@@ -100,24 +100,24 @@ impl ComposeFile {
         all.filter(|(_, service)| service.0["scale"] != 0)
     }
 
-    fn kept(&self) -> Kept {
-        let mut kept = Kept::default();
+    fn storage(&self) -> PersistentVolumes {
+        let mut stored = PersistentVolumes::default();
         if let Some(name) = &self.name {
             let stop = format!("docker compose --project-name {name} down");
-            kept.spaces.insert(format!("project {name}"), stop);
+            stored.spaces.insert(format!("project {name}"), stop);
         }
         for volume in &self.volumes {
-            kept.volumes.entry(volume.clone()).or_default();
+            stored.volumes.entry(volume.clone()).or_default();
         }
         for (name, service) in &self.services {
-            kept.members.insert(name.clone());
+            stored.members.insert(name.clone());
             let mounts = service.mounts().into_iter();
             for mount in mounts.filter(|mount| self.volumes.contains(mount.from)) {
-                let users = kept.volumes.entry(mount.from.to_owned()).or_default();
+                let users = stored.volumes.entry(mount.from.to_owned()).or_default();
                 users.insert(name.clone());
             }
         }
-        kept
+        stored
     }
 }
 
@@ -176,8 +176,8 @@ impl ComposeService {
 
     /// Its command.
     pub fn command(&self) -> Vec<&str> {
-        let words = self.0["command"].as_array().into_iter().flatten();
-        words.filter_map(Value::as_str).collect()
+        let args = self.0["command"].as_array().into_iter().flatten();
+        args.filter_map(Value::as_str).collect()
     }
 
     /// Its variables.

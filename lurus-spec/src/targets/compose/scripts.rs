@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::file_tree::{File, FileTree, header};
 use crate::plan::Workload;
-use crate::targets::compose::Deployed;
+use crate::targets::compose::DeployedMember;
 use crate::targets::shell::line;
 
 /// The script that fills secrets into files. A folder has it if one of its workloads has [`Workload::file_secrets`].
@@ -26,7 +26,7 @@ pub(in crate::targets) struct Scripts {
 }
 
 impl Scripts {
-    pub(in crate::targets) fn add(&mut self, deployed: &Deployed<'_>) {
+    pub(in crate::targets) fn add(&mut self, deployed: &DeployedMember<'_>) {
         let workload = deployed.workload;
         if workload.connections.is_none() && workload.file_secrets.is_empty() {
             return;
@@ -47,7 +47,7 @@ impl Scripts {
         self.checks += "            ;;\n";
     }
 
-    pub(in crate::targets) fn put(self, tree: &mut FileTree) {
+    pub(in crate::targets) fn add_to(self, tree: &mut FileTree) {
         let Self {
             header,
             secrets,
@@ -61,7 +61,7 @@ impl Scripts {
                 include_str!("../fill_template.sh")
             );
             let secrets = String::from_iter(secrets);
-            tree.put(
+            tree.add(
                 FILL_SECRETS,
                 script(format!("{functions}\n{secrets}{fills}finish\n")),
             );
@@ -76,14 +76,14 @@ impl Scripts {
             let main = format!(
                 "for member; do\n    case $member in\n{checks}{other}\n    esac\ndone\n[ $status = 0 ] || echo 'they differ, as described above' >&2\nexit $status\n"
             );
-            tree.put(CHECK_IMAGES, script(format!("{functions}{main}")));
+            tree.add(CHECK_IMAGES, script(format!("{functions}{main}")));
         }
     }
 }
 
 /// The calls of the functions of `check_images.sh` for a member.
-fn checks(deployed: &Deployed<'_>) -> Vec<String> {
-    let Deployed {
+fn checks(deployed: &DeployedMember<'_>) -> Vec<String> {
+    let DeployedMember {
         plan,
         workload,
         member,
@@ -94,12 +94,13 @@ fn checks(deployed: &Deployed<'_>) -> Vec<String> {
         return Vec::new();
     }
     let project = plan.identity().project();
-    let own = workload.volumes_of(member).iter();
-    let own = own.map(|volume| (Workload::volume(member, volume), &volume.mount, "own"));
+    let member_volumes = workload.volumes_of(member).iter();
+    let member_volumes =
+        member_volumes.map(|volume| (Workload::volume(member, volume), &volume.mount, "own"));
     let shared = workload.shared_volumes_of(member).into_iter();
     let shared = shared
         .filter_map(|volume| Some((plan.shared_volume(member, volume)?, &volume.mount, "shared")));
-    let mut volumes: Vec<_> = own.chain(shared).collect();
+    let mut volumes: Vec<_> = member_volumes.chain(shared).collect();
     let described = workload.described_paths(plan, member);
     let name = format!("{project}-{}-1", member.name);
     let head = ["image", workload.name.as_str(), &name];

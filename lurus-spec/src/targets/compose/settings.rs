@@ -3,8 +3,8 @@
 use crate::file_tree::digest;
 use crate::literal::AbsPath;
 use crate::plan::{Container, Symbol, Text};
-use crate::targets::compose::{Deployed, FILLED, bytes, config_path, programs};
-use crate::targets::file_content::written;
+use crate::targets::compose::{DeployedMember, FILLED, bytes, config_path, programs};
+use crate::targets::file_content::render_file;
 use crate::targets::migration::words_digest;
 use crate::yaml::{Node, map, seq};
 
@@ -18,21 +18,21 @@ pub(super) struct SingleFile<'a> {
     pub(super) filled: Option<String>,
 }
 
-impl<'a> Deployed<'a> {
+impl<'a> DeployedMember<'a> {
     pub(super) fn container(&self) -> &'a Container {
         &self.workload.container
     }
 
     /// A setup runs in new containers, so another command has to make some.
     pub(super) fn setup_digest(&self) -> Option<String> {
-        let words = &self.container().setup;
-        (!words.is_empty()).then(|| words_digest(words))
+        let args = &self.container().setup;
+        (!args.is_empty()).then(|| words_digest(args))
     }
 
-    pub(super) fn entrypoint(&self, words: &[Text]) -> Node {
-        let own: Vec<String> = match words {
+    pub(super) fn entrypoint(&self, args: &[Text]) -> Node {
+        let own: Vec<String> = match args {
             [] => Vec::from_iter(self.workload.program.map(str::to_owned)),
-            words => words.iter().map(|word| self.interpolated(word)).collect(),
+            args => args.iter().map(|word| self.interpolated(word)).collect(),
         };
         let dirs = self.workload.config_of(self.member);
         let linked = dirs.filter(|_| self.programs().is_some());
@@ -73,7 +73,7 @@ impl<'a> Deployed<'a> {
             path: &mount.path,
             generated: format!("{}/{}", config_path(member, &mount.directory), file.name),
             filled: mount.has_secrets.then(|| {
-                let text = written(&self.plan.cluster, &file.body, |symbol| {
+                let text = render_file(&self.plan.cluster, &file.body, |symbol| {
                     (self.fill)(self.member, symbol)
                 });
                 format!("{member}.{:.12}.{:.64}", digest(text.as_bytes()), file.name)

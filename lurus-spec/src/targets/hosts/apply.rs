@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::file_tree::{File, FileTree, header};
 use crate::literal::{HostName, Name};
 use crate::plan::expected::{expected_patterns, interchangeable_names};
-use crate::plan::{Act, Index, Member, Plan, Text, Workload};
+use crate::plan::{Index, Member, MemberAction, Plan, Text, Workload};
 use crate::targets::hosts::holds::Hold;
 use crate::targets::hosts::machine::Machine;
 use crate::targets::hosts::{Hosts, probes, state};
@@ -68,7 +68,7 @@ impl<'p> Scripts<'p> {
             &function("members", &self.members(machine, files)),
             &function("migrations", &self.migrations(host)),
             &function("gates", self.gates.get(host).map_or(&[], Vec::as_slice)),
-            &function("holds", &Hold::ALL.map(held)),
+            &function("holds", &Hold::ALL.map(hold_refusal)),
             &function("fixed_values", &self.fixed),
             state::HASHES,
             "\n",
@@ -131,7 +131,7 @@ impl<'p> Scripts<'p> {
                 store.name
             );
             match store.members.iter().find(|one| one.host == *host) {
-                Some(member) => self.ask(member, command),
+                Some(member) => self.query(member, command),
                 None => shell::line(["echo", &elsewhere]),
             }
         });
@@ -148,7 +148,7 @@ impl<'p> Scripts<'p> {
                     store.name
                 );
                 lines.push(match store.members.iter().find(|one| one.host == *host) {
-                    Some(member) => self.ask(member, &guard.command),
+                    Some(member) => self.query(member, &guard.command),
                     None => shell::line(["fail", &elsewhere]),
                 });
             }
@@ -160,23 +160,29 @@ impl<'p> Scripts<'p> {
     fn add_gates(&mut self) {
         let (plan, index) = (self.plan, self.index);
         let names = interchangeable_names(plan);
-        let stores = plan.workloads.iter().filter(|own| is_store(own));
-        let stores = BTreeSet::from_iter(stores.map(|own| &own.component));
-        for turn in &plan.order {
-            let component = &turn.component;
+        let stores = plan.workloads.iter().filter(|workload| is_store(workload));
+        let stores = BTreeSet::from_iter(stores.map(|workload| &workload.component));
+        for start_step in &plan.order {
+            let component = &start_step.component;
             // The first migration also needs the proxies of its stores.
-            let is_needed =
-                !turn.watches && (stores.contains(component) || !self.services.contains(component));
+            let is_needed = !start_step.watches
+                && (stores.contains(component) || !self.services.contains(component));
             for step in plan.gates(component) {
-                let Some(first) = step.acts.first().and_then(|(name, _)| index.placed(name)) else {
+                let Some(first) = step
+                    .actions
+                    .first()
+                    .and_then(|(name, _)| index.find_member(name))
+                else {
                     continue;
                 };
-                let commands = step.acts.iter().map(|(name, act)| {
-                    let member = index.placed(name).filter(|one| one.host == first.host)?;
-                    if let Act::Run(words) = act {
-                        Some(self.run(member, words))
-                    } else if let Act::OnHost(words) = act {
-                        Some(shell::line(words))
+                let commands = step.actions.iter().map(|(name, act)| {
+                    let member = index
+                        .find_member(name)
+                        .filter(|one| one.host == first.host)?;
+                    if let MemberAction::Run(args) = act {
+                        Some(self.run(member, args))
+                    } else if let MemberAction::OnHost(args) = act {
+                        Some(shell::line(args))
                     } else {
                         None
                     }
@@ -193,27 +199,26 @@ impl<'p> Scripts<'p> {
                 };
                 let claim = format!("{component} to pass its check ({})", step.gate.claim);
                 let command = commands.join("; echo; ");
-                let words =
-                    ["gate", when, first.name.as_str(), &claim, &command].map(str::to_owned);
-                let words = words
+                let args = ["gate", when, first.name.as_str(), &claim, &command].map(str::to_owned);
+                let args = args
                     .into_iter()
                     .chain(expected_patterns(step.expect, &names));
                 self.gates
                     .entry(&first.host)
                     .or_default()
-                    .push(shell::line(words));
+                    .push(shell::line(args));
             }
         }
     }
 
-    fn ask(&self, member: &Member, words: &[Text]) -> String {
-        probes::inside(self.plan, self.index, member, words)
+    fn query(&self, member: &Member, args: &[Text]) -> String {
+        probes::inside(self.plan, self.index, member, args)
     }
 
-    fn run(&self, member: &Member, words: &[String]) -> String {
+    fn run(&self, member: &Member, args: &[String]) -> String {
         let container = format!("{}-{}-1", self.plan.identity().project(), member.name);
         let exec = ["docker", "exec", &container].into_iter();
-        shell::line(exec.chain(words.iter().map(String::as_str)))
+        shell::line(exec.chain(args.iter().map(String::as_str)))
     }
 }
 
@@ -227,17 +232,19 @@ fn services(plan: &Plan) -> BTreeSet<&Name> {
     let applications = plan
         .workloads
         .iter()
-        .filter(|own| own.connections.is_some());
-    let mut late = BTreeSet::from_iter(applications.map(|own| &own.component));
-    for turn in &plan.order {
-        if turn.watches || turn.after.iter().any(|need| late.contains(need)) {
-            late.insert(&turn.component);
+        .filter(|item| item.connections.is_some());
+    let mut late = BTreeSet::from_iter(applications.map(|item| &item.component));
+    for start_step in &plan.order {
+        if start_step.watches || start_step.after.iter().any(|need| late.contains(need)) {
+            late.insert(&start_step.component);
         }
     }
     let migrating = Vec::from_iter(plan.migrations().map(|(service, _)| service));
-    let needed = migrating.iter().flat_map(|own| plan.before_migration(own));
-    for needed in BTreeMap::from_iter(needed.map(|own| (&own.name, own))).into_values() {
-        if !migrating.iter().any(|own| needed.awaits(own)) {
+    let needed = migrating
+        .iter()
+        .flat_map(|item| plan.before_migration(item));
+    for needed in BTreeMap::from_iter(needed.map(|item| (&item.name, item))).into_values() {
+        if !migrating.iter().any(|item| needed.awaits(item)) {
             late.remove(&needed.component);
         }
     }
@@ -269,7 +276,7 @@ fn before_edges(plan: &Plan) -> BTreeSet<Name> {
 }
 
 /// One host can end none of the holds, so each is a refusal.
-fn held(hold: Hold) -> String {
+fn hold_refusal(hold: Hold) -> String {
     let [what, advice] = hold.explanation();
     shell::line(["held", &hold.pattern(), what, advice])
 }

@@ -8,8 +8,8 @@ use crate::file_tree::{File, header};
 use crate::literal::{Cidr, HostName, Ip};
 use crate::localization::Words;
 use crate::model::Network;
-use crate::plan::{Cost, KernelSetting, MOST_OPEN_FILES, Outside, Plan};
-use crate::targets::{copied, nftables};
+use crate::plan::{Cost, ExternalClients, KernelSetting, MAX_OPEN_FILES, Plan};
+use crate::targets::{nftables, upload_cost};
 use crate::yaml::{map, seq};
 
 /// The packages of the distribution that every host needs.
@@ -69,8 +69,8 @@ pub(super) fn pool(plan: &Plan) -> Option<Cidr> {
     let networks = plan.inventory.networks().iter().flat_map(Network::ranges);
     let openings = plan.ingress.iter();
     let outside = openings.filter_map(|opening| match &opening.from {
-        Outside::Network(network) => Some(*network),
-        Outside::Anyone => None,
+        ExternalClients::Network(network) => Some(*network),
+        ExternalClients::Anyone => None,
     });
     let operators = plan.operators.iter().copied();
     // 0.0.0.0/0 means everyone, and says nothing about the private networks that are in use.
@@ -100,7 +100,7 @@ pub(super) fn files(plan: &Plan) -> [(String, File); 3] {
         file(
             DOCKER_SETTINGS.to_owned(),
             "the host's Docker daemon",
-            engine(plan),
+            daemon_json(plan),
             Cost::Procedure(Words::new(
                 "copy it to the host, run `systemctl reload docker`, then `systemctl restart docker`; containers keep running, and new log limits apply only to new containers",
                 "复制到主机，先 `systemctl reload docker`，再 `systemctl restart docker`：容器继续运行；日志限制只对新容器生效",
@@ -119,13 +119,13 @@ pub(super) fn files(plan: &Plan) -> [(String, File); 3] {
             nftables::unit_path(plan.identity()),
             "the host's firewall",
             nftables::unit(plan.identity()),
-            copied("systemctl daemon-reload"),
+            upload_cost("systemctl daemon-reload"),
         ),
     ]
 }
 
 /// The settings of the engine. JSON has no comments, and the engine refuses keys that it does not know, so there is no header.
-pub(super) fn engine(plan: &Plan) -> String {
+pub(super) fn daemon_json(plan: &Plan) -> String {
     let pool = pool(plan).expect("a checked plan leaves a network to the engines");
     let logs = map([("max-size", LOG_SIZE), ("max-file", LOG_FILES)]);
     let pool = map([("base", pool.to_string())]).with("size", 24_u32);
@@ -151,7 +151,7 @@ fn unit(plan: &Plan) -> String {
          [Service]\n\
          # Leases and certificates need the right time, but a host without a time server still has to boot.\n\
          ExecStartPre=-/bin/sh -c \"chronyc waitsync {CLOCK_WAIT} 0.1 0 1 > /dev/null || echo No time server answered within {CLOCK_WAIT} s: Docker starts with the clock as it is.\"\n\
-         LimitNOFILE={MOST_OPEN_FILES}\n",
+         LimitNOFILE={MAX_OPEN_FILES}\n",
         header(&plan.cluster)
     )
 }

@@ -13,12 +13,14 @@ use serde_json::json;
 
 use crate::file_tree::{File, header};
 use crate::literal::{HostName, Name};
-use crate::plan::{Act, Comparison, Content, Cost, Index, Plan, Symbol, Tls, told_by_tasks};
+use crate::plan::{
+    Content, Cost, DriftCheck, Index, MemberAction, Plan, Symbol, Tls, task_metrics_dir,
+};
 use crate::targets::compose::{ObservedContainer, Sudo, command};
 use crate::targets::hosts::machine::monitored_hosts;
 use crate::targets::hosts::unit_names::differences_unit;
 use crate::targets::hosts::{Hosts, state, task};
-use crate::targets::{copied, shell};
+use crate::targets::{shell, upload_cost};
 use crate::template;
 
 #[cfg(test)]
@@ -58,7 +60,7 @@ pub(super) fn scripts<'p>(plan: &'p Plan, index: &Index<'p>) -> BTreeMap<&'p Hos
     let scripts = hosts.into_iter().map(|host| (host, common.clone()));
     let mut scripts: BTreeMap<&HostName, String> = scripts.collect();
     for (component, comparisons) in &plan.comparisons {
-        if plan.tell_differences.contains(component) {
+        if plan.drift_exporters.contains(component) {
             continue;
         }
         for comparison in comparisons {
@@ -70,7 +72,7 @@ pub(super) fn scripts<'p>(plan: &'p Plan, index: &Index<'p>) -> BTreeMap<&'p Hos
                 continue;
             };
             if let Some(script) = scripts.get_mut(host) {
-                *script += &question(plan, index, host, component, comparison);
+                *script += &query(plan, index, host, component, comparison);
             }
         }
     }
@@ -83,7 +85,7 @@ fn common(plan: &Plan) -> String {
     let script = Script {
         header: header(&plan.cluster),
         cluster: plan.cluster.to_string(),
-        left_alone: Hosts::left_alone(plan),
+        left_alone: Hosts::unmanaged_list(plan),
         described,
         loaded,
         containers: ObservedContainer::list(plan.identity()),
@@ -94,14 +96,14 @@ fn common(plan: &Plan) -> String {
 }
 
 /// The lines that ask the members of a component on a host, one after the other until one answers.
-fn question(
+fn query(
     plan: &Plan,
     index: &Index<'_>,
     host: &HostName,
     component: &Name,
-    comparison: &Comparison,
+    comparison: &DriftCheck,
 ) -> String {
-    let act = Act::Run(comparison.command.clone());
+    let act = MemberAction::Run(comparison.command.clone());
     let members = comparison.members.iter();
     let members = members.filter_map(|name| index.member(name));
     let here = members.filter(|(_, member)| &member.host == host);
@@ -132,7 +134,7 @@ pub(super) fn files(plan: &Plan) -> [(String, File); 4] {
         // Each run reads it again.
         file(
             format!("etc/{project}/tell-differences"),
-            tell(plan),
+            metrics_script(plan),
             Cost::Nothing,
         ),
         file(
@@ -167,30 +169,30 @@ pub(super) fn files(plan: &Plan) -> [(String, File); 4] {
         // An alert watches the age of this file. So the file exists before the first comparison, which may never come.
         file(
             format!("etc/tmpfiles.d/{unit}.conf"),
-            format!("f {} 0644 root root -\n", told(plan)),
-            copied("systemd-tmpfiles --create"),
+            format!("f {} 0644 root root -\n", metrics_path(plan)),
+            upload_cost("systemd-tmpfiles --create"),
         ),
     ]
 }
 
 /// The file with the metrics.
-fn told(plan: &Plan) -> String {
-    let folder = told_by_tasks(plan.identity());
-    format!("{folder}/{}.prom", Comparison::SERIES)
+fn metrics_path(plan: &Plan) -> String {
+    let folder = task_metrics_dir(plan.identity());
+    format!("{folder}/{}.prom", DriftCheck::SERIES)
 }
 
 /// The script that writes the differences down as metrics, and when certificates expire.
-fn tell(plan: &Plan) -> String {
+fn metrics_script(plan: &Plan) -> String {
     let project = plan.identity().project();
-    let folder = told_by_tasks(plan.identity());
-    let (find, series) = (task::find_files(plan), Comparison::SERIES);
+    let folder = task_metrics_dir(plan.identity());
+    let (find, series) = (task::find_files(plan), DriftCheck::SERIES);
     let (chain, expiry) = (Content::CHAIN, Content::EXPIRY);
     template::render(
         "tell-differences.sh",
         include_str!("tell-differences.sh.hbs"),
         &json!({
             "unit": differences_unit(plan),
-            "told": told(plan),
+            "told": metrics_path(plan),
             "folder": folder.to_string(),
             "needs_reboot": NEEDS_REBOOT,
             "find": find,

@@ -8,10 +8,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::literal::{Ip, Name, Port};
 use crate::model::Host;
-use crate::plan::{Member, Outside, Plan, Platform as _, PortName, Workload};
+use crate::plan::{ExternalClients, Member, Plan, Platform as _, PortName, Workload};
 use crate::targets::hosts::time_servers::{self, TimeServers};
 use crate::targets::hosts::{Hosts, bridge_network};
-use crate::targets::nftables::{Accept, Callers, Inside, PacketFilter, Packets, Sources};
+use crate::targets::nftables::{AcceptRule, BridgeNetwork, Callers, Ruleset, Sources, Traffic};
 
 /// The callers that may connect to each port of each group.
 #[derive(Debug)]
@@ -27,7 +27,7 @@ pub(super) struct Firewall<'a> {
 
 /// Admitted traffic: its target address, its transport and its sources.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct Lane<'a> {
+struct TrafficClass<'a> {
     to: Ip,
     datagrams: bool,
     from: &'a Sources,
@@ -50,7 +50,7 @@ impl<'a> Firewall<'a> {
             admitted.insert((group, port), all);
         };
         // Connections on the same host use the loopback interface.
-        for flow in plan.flows.iter().filter(|flow| !flow.beside) {
+        for flow in plan.flows.iter().filter(|flow| !flow.same_host_only) {
             let (Some(from), Some(to)) = (workloads.get(&flow.from), workloads.get(&flow.to))
             else {
                 continue;
@@ -73,8 +73,8 @@ impl<'a> Firewall<'a> {
         }
         for opening in &plan.ingress {
             let callers = match &opening.from {
-                Outside::Anyone => Callers::Everyone,
-                Outside::Network(network) => Callers::From(BTreeSet::from([*network])),
+                ExternalClients::Anyone => Callers::Everyone,
+                ExternalClients::Network(network) => Callers::From(BTreeSet::from([*network])),
             };
             admit(&opening.group, &opening.port, callers);
         }
@@ -95,16 +95,16 @@ impl<'a> Firewall<'a> {
     /// The text of `nftables.conf` of the host that carries these members.
     pub(super) fn render(&self, host: &Host, members: &[(&'a Workload, &'a Member)]) -> String {
         let mut sections = Vec::new();
-        let accept = |from: Sources, to: Option<Ip>, what: Packets| Accept {
+        let accept = |from: Sources, to: Option<Ip>, traffic: Traffic| AcceptRule {
             over: &[],
             from,
             to: to.map(|ip| ip.addr().into()),
-            what,
+            traffic,
         };
         let callers = self.time_servers.callers(&host.name);
         if !callers.is_empty() {
             let from = Sources::from(&Callers::hosts(callers));
-            let time = Packets::Udp(BTreeSet::from([time_servers::TIME]));
+            let time = Traffic::Udp(BTreeSet::from([time_servers::TIME]));
             sections.push(("the time".to_owned(), vec![accept(from, None, time)]));
         }
         let services = self.plan.host_services.iter();
@@ -112,7 +112,7 @@ impl<'a> Firewall<'a> {
         let services = services.filter(|service| !service.peers.is_empty());
         for service in services.filter(|service| service.member.host == host.name) {
             let peers = Sources::from(&Callers::hosts(service.peers.iter().copied()));
-            let spoken = Packets::Protocol(service.protocol);
+            let spoken = Traffic::Protocol(service.protocol);
             let to = Some(service.member.address);
             sections.push((
                 service.component.to_string(),
@@ -122,11 +122,11 @@ impl<'a> Firewall<'a> {
         let mut inside = None;
         for (group, lanes) in self.lanes(members) {
             let lanes = lanes.into_iter().map(|(lane, ports)| {
-                let what = match lane.datagrams {
-                    true => Packets::Udp(ports),
-                    false => Packets::Tcp(ports),
+                let traffic = match lane.datagrams {
+                    true => Traffic::Udp(ports),
+                    false => Traffic::Tcp(ports),
                 };
-                accept(lane.from.clone(), Some(lane.to), what)
+                accept(lane.from.clone(), Some(lane.to), traffic)
             });
             let section = (group.to_string(), lanes.collect());
             let is_inside = |(workload, _): &&(&Workload, &Member)| {
@@ -151,16 +151,16 @@ impl<'a> Firewall<'a> {
                 // Networks of callers are IPv4.
                 open.retain(|(from, _), _| public.is_ipv4() || from.are_everyone());
                 let rules = open.into_iter().map(|((from, datagrams), ports)| {
-                    let what = match datagrams {
-                        true => Packets::Udp(ports),
-                        false => Packets::Tcp(ports),
+                    let traffic = match datagrams {
+                        true => Traffic::Udp(ports),
+                        false => Traffic::Tcp(ports),
                     };
-                    Accept {
+                    AcceptRule {
                         to: Some(public),
-                        ..accept(from.clone(), None, what)
+                        ..accept(from.clone(), None, traffic)
                     }
                 });
-                let rules: Vec<Accept> = rules.collect();
+                let rules: Vec<AcceptRule> = rules.collect();
                 if !rules.is_empty() {
                     sections.push((format!("{}, on the public address", workload.name), rules));
                 }
@@ -173,12 +173,12 @@ impl<'a> Firewall<'a> {
             let ports = member.ports.iter();
             ports.map(|port| (member.address, port.port))
         });
-        let inside = Inside::new(
+        let inside = BridgeNetwork::new(
             self.interface.clone(),
             led_inside,
             inside.unwrap_or_default(),
         );
-        PacketFilter {
+        Ruleset {
             identity: self.plan.identity(),
             host,
             operators: &self.plan.operators,
@@ -193,8 +193,9 @@ impl<'a> Firewall<'a> {
     fn lanes(
         &self,
         members: &[(&'a Workload, &'a Member)],
-    ) -> BTreeMap<&'a Name, BTreeMap<Lane<'_>, BTreeSet<Port>>> {
-        let mut lanes: BTreeMap<&Name, BTreeMap<Lane<'_>, BTreeSet<Port>>> = BTreeMap::new();
+    ) -> BTreeMap<&'a Name, BTreeMap<TrafficClass<'_>, BTreeSet<Port>>> {
+        let mut lanes: BTreeMap<&Name, BTreeMap<TrafficClass<'_>, BTreeSet<Port>>> =
+            BTreeMap::new();
         for (workload, member) in members {
             let floating = self.plan.floating.iter();
             let floating = floating.filter(|floating| floating.group == workload.name);
@@ -206,7 +207,7 @@ impl<'a> Firewall<'a> {
                 };
                 let group = lanes.entry(&workload.name).or_default();
                 let mut open = |to, datagrams| {
-                    let lane = Lane {
+                    let lane = TrafficClass {
                         to,
                         datagrams,
                         from,

@@ -3,20 +3,20 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::plan::{Index, Kind};
-use crate::targets::hosts::queries::Questions;
+use crate::targets::hosts::queries::Queries;
 use crate::targets::hosts::{probes, state};
 use crate::targets::shell;
 
 const FUNCTIONS: &str = include_str!("vitals.sh");
 
 /// The time limit of a question that a member gets twice, for ten seconds each.
-const TWO_TRIES: u64 = 30;
+const RETRY_TIMEOUT: u64 = 30;
 
-impl Questions<'_> {
+impl Queries<'_> {
     /// `readiness`: the metrics of the script of that name, which runs again if an instance fails.
     pub fn readiness(&mut self) {
         self.define(FUNCTIONS);
-        self.ask_within("readiness", 50, "readiness");
+        self.add_with_timeout("readiness", 50, "readiness");
     }
 
     /// | answer | has |
@@ -26,7 +26,7 @@ impl Questions<'_> {
     /// | `summary.MEMBER`, `firing.MEMBER` | the output of the commands `status` and `firing` of its workload |
     /// | `link.HOST` | an error if it cannot reach the peer of one of its members there |
     /// | `disks`, `certificates` | as `vitals.sh` says |
-    pub fn vitals(&mut self, index: &Index<'_>, dead: &BTreeSet<String>) {
+    pub fn add_health(&mut self, index: &Index<'_>, dead: &BTreeSet<String>) {
         let (plan, host) = (self.plan, self.host);
         let project = plan.identity().project();
         let issuers = plan
@@ -38,9 +38,9 @@ impl Questions<'_> {
             .map(|name| name.as_str());
         self.define(state::HEALTH);
         self.readiness();
-        self.ask("probes", &shell::line(["installed", probes::SCRIPT]));
-        self.ask("disks", "disks");
-        self.ask(
+        self.add_query("probes", &shell::line(["installed", probes::SCRIPT]));
+        self.add_query("disks", "disks");
+        self.add_query(
             "certificates",
             &shell::line(["certificates"].into_iter().chain(issued)),
         );
@@ -71,20 +71,20 @@ impl Questions<'_> {
                 && workload.connections.is_none()
             {
                 let command = format!("twice health_check {project}-{name}-1");
-                self.ask_within(&format!("health.{name}"), TWO_TRIES, &command);
+                self.add_with_timeout(&format!("health.{name}"), RETRY_TIMEOUT, &command);
             }
-            for (question, words) in [
+            for (question, args) in [
                 ("summary", &workload.status),
                 ("firing", &workload.internal.firing),
             ] {
-                if let Some(words) = words {
-                    let command = format!("twice timeout 10 {}", self.inside(index, member, words));
-                    self.ask_within(&format!("{question}.{name}"), TWO_TRIES, &command);
+                if let Some(args) = args {
+                    let command = format!("twice timeout 10 {}", self.inside(index, member, args));
+                    self.add_with_timeout(&format!("{question}.{name}"), RETRY_TIMEOUT, &command);
                 }
             }
         }
         for (peer, (address, port)) in links {
-            self.ask(
+            self.add_query(
                 &format!("link.{peer}"),
                 &format!("twice reaches {address} {port}"),
             );

@@ -11,13 +11,13 @@ use crate::targets::shell;
 
 /// A member whose image needs logins, for `rollout/images.sh.hbs`.
 #[derive(Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-pub(super) struct Private {
+pub(super) struct PrivateImage {
     pub(super) member: String,
     /// The arguments of each call of `log_in`.
     pub(super) logins: Vec<String>,
 }
 
-pub(super) fn private(plan: &Plan, machine: &Machine<'_>) -> Vec<Private> {
+pub(super) fn private(plan: &Plan, machine: &Machine<'_>) -> Vec<PrivateImage> {
     if plan.logins.is_empty() {
         return Vec::new();
     }
@@ -26,12 +26,12 @@ pub(super) fn private(plan: &Plan, machine: &Machine<'_>) -> Vec<Private> {
             let variable = login.password.env_name().to_string();
             shell::line([login.registry.as_str(), login.user.as_str(), &variable])
         });
-        Private {
+        PrivateImage {
             member: member.name.to_string(),
             logins: logins.collect(),
         }
     });
-    all.filter(|own| !own.logins.is_empty()).collect()
+    all.filter(|item| !item.logins.is_empty()).collect()
 }
 
 impl Hosts {

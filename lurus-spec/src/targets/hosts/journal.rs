@@ -3,7 +3,7 @@
 use crate::file_tree::{File, header};
 use crate::plan::{Member, Plan, Workload};
 use crate::targets::compose::logging;
-use crate::targets::copied;
+use crate::targets::upload_cost;
 
 /// The identifier of a member's lines in the journal of its host; `None` if its container does not log there.
 pub fn journal_tag(plan: &Plan, workload: &Workload, member: &Member) -> Option<String> {
@@ -31,8 +31,9 @@ pub(super) fn files(plan: &Plan) -> Vec<(String, File)> {
          :syslogtag, startswith, \"{}\" stop\n",
         logging::tag(plan, "")
     );
-    let file =
-        |text: String, command| File::text(text).read_by("the host's journal", copied(command));
+    let file = |text: String, command| {
+        File::text(text).read_by("the host's journal", upload_cost(command))
+    };
     vec![
         (
             format!("etc/systemd/journald.conf.d/60-{project}.conf"),

@@ -28,7 +28,7 @@ impl Hosts {
     }
 
     /// The file on a host that lists, one path in each line, the described system files in whose place the host keeps its own.
-    pub(crate) fn left_alone(plan: &Plan) -> String {
+    pub(crate) fn unmanaged_list(plan: &Plan) -> String {
         format!("{}/left-alone", Hosts::state_folder(plan))
     }
 

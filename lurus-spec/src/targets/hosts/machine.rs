@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::literal::HostName;
-use crate::plan::{HostService, Member, Plan, Workload, told_by_tasks};
+use crate::plan::{HostService, Member, Plan, Workload, task_metrics_dir};
 use crate::targets::hosts::baseline;
 use crate::targets::hosts::unit_names;
 
@@ -65,11 +65,11 @@ impl Machine<'_> {
 
 /// The hosts with a member that collects what its host writes down: its command names the folder.
 pub(super) fn monitored_hosts(plan: &Plan) -> BTreeSet<&HostName> {
-    let folder = told_by_tasks(plan.identity()).to_string();
+    let folder = task_metrics_dir(plan.identity()).to_string();
     let workloads = plan.workloads.iter();
     let collecting = workloads.filter(|workload| {
-        let mut words = workload.command.iter();
-        words.any(|word| word.tokens().ends_with(&folder))
+        let mut args = workload.command.iter();
+        args.any(|word| word.tokens().ends_with(&folder))
     });
     let members = collecting.flat_map(|workload| &workload.members);
     members.map(|member| &member.host).collect()

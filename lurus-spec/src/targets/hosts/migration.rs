@@ -3,11 +3,11 @@
 use crate::file_tree::FileTree;
 use crate::plan::{Kind, Member, Plan, Symbol, Workload};
 use crate::targets::hosts::{Hosts, task};
-use crate::targets::migration::{by_hand, script};
-use crate::targets::{BookStep, compose};
+use crate::targets::migration::{manual_step, script};
+use crate::targets::{RunbookStep, compose};
 
 /// Adds the scripts of a host with these members.
-pub(super) fn put(
+pub(super) fn add_scripts(
     tree: &mut FileTree,
     plan: &Plan,
     members: &[(&Workload, &Member)],
@@ -27,18 +27,18 @@ pub(super) fn put(
             )
         });
         if let Some(file) = file {
-            tree.put(script(workload), file);
+            tree.add(script(workload), file);
         }
     }
 }
 
-pub(super) fn book_step(plan: &Plan) -> Option<BookStep> {
-    by_hand(plan, |workload| Hosts::migrate_by_hand(plan, workload))
+pub(super) fn runbook_step(plan: &Plan) -> Option<RunbookStep> {
+    manual_step(plan, |workload| Hosts::manual_migration(plan, workload))
 }
 
 impl Hosts {
     /// The command that runs a migration with the files that the first host of its workload has installed.
-    pub fn migrate_by_hand(plan: &Plan, workload: &Workload) -> String {
+    pub fn manual_migration(plan: &Plan, workload: &Workload) -> String {
         let host = workload.members.first();
         let host = host.map_or("HOST", |member| member.host.as_str());
         let folder = Hosts::folder(plan);

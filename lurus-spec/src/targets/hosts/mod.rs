@@ -41,13 +41,15 @@ use crate::file_tree::FileTree;
 use crate::literal::{Cidr, HostName, Name};
 use crate::localization::Words;
 use crate::model::{Identity, Inventory, TargetFeature};
-use crate::plan::{Act, Index, Member, Plan, Platform, Symbol, Text};
+use crate::plan::{Index, Member, MemberAction, Plan, Platform, Symbol, Text};
 use crate::targets::compose::{self, Container, Sudo, command};
 use crate::targets::tls::floating;
-use crate::targets::{Access, BookStep, Kept, Names, SecretCopies, Target, each, shell};
+use crate::targets::{
+    Access, Names, PersistentVolumes, RunbookStep, SecretCopies, Target, each, shell,
+};
 
 pub use rollout::quoted;
-pub use task::Trouble;
+pub use task::TaskProblem;
 
 /// Hosts with an engine each.
 #[derive(Clone, Copy, Debug)]
@@ -111,7 +113,7 @@ impl Target for Hosts {
         )
     }
 
-    fn start(&self, plan: &Plan) -> Vec<BookStep> {
+    fn start(&self, plan: &Plan) -> Vec<RunbookStep> {
         let workloads = || plan.workloads.iter();
         let members = workloads().flat_map(|workload| &workload.members);
         let hosts: BTreeSet<&str> = members.map(|member| member.host.as_str()).collect();
@@ -130,68 +132,68 @@ impl Target for Hosts {
             )
         };
         let mut steps = vec![
-            BookStep::new(
+            RunbookStep::new(
                 english,
                 chinese,
                 format!("cargo xtask secrets {}", plan.folder),
             ),
-            BookStep::rollout(plan, ""),
+            RunbookStep::rollout(plan, ""),
         ];
         // The only host has no peers from which a replacement could get its data.
         if hosts.len() > 1 {
-            steps.push(BookStep::new(
+            steps.push(RunbookStep::new(
                 "The same command restores a host that was replaced by an empty machine with the same name and addresses. While a host is down, this changes the others:",
                 "主机被名称和地址相同的空白机器替换后，同一命令会让它重新加入。某台主机宕机期间，用以下命令变更其余主机：",
                 format!("cargo xtask rollout {} --without HOST", plan.folder),
             ));
         }
-        steps.push(BookStep::new(
+        steps.push(RunbookStep::new(
             "The rest of this chapter is for a change that the command refuses, and for hosts on which nothing may start yet, as when you restore a lost site. Copy each host's folder to that host:",
             "本章其余内容用于该命令拒绝的变更，以及暂时不能启动任何成员的主机（例如恢复丢失的站点时）。把各主机的目录分发过去：",
             format!(
                 "for host in {}; do {}; done",
                 hosts.join(" "),
-                Hosts::bring(plan, "$host")
+                Hosts::upload_all(plan, "$host")
             ),
         ));
         steps.extend(system::start(plan));
-        steps.extend(migration::book_step(plan));
-        steps.push(by_hand(plan));
+        steps.extend(migration::runbook_step(plan));
+        steps.push(manual_step(plan));
         steps
     }
 
     fn reload(&self, plan: &Plan, member: &Member, how: &str) -> Option<String> {
-        self.command(plan, member, &Act::Run(shell::words(how)))
+        self.command(plan, member, &MemberAction::Run(shell::split_words(how)))
     }
 
-    fn command(&self, plan: &Plan, member: &Member, act: &Act) -> Option<String> {
+    fn command(&self, plan: &Plan, member: &Member, act: &MemberAction) -> Option<String> {
         let host = member.host.as_str();
         let file = compose_file(plan);
         if let Some(line) = task::command(plan, member, act) {
             return Some(shell::remote(host, &line, shell::Terminal::None));
         }
         let terminal = match act {
-            Act::OnHost(words) => {
-                return Some(as_root(host, words));
+            MemberAction::OnHost(args) => {
+                return Some(as_root(host, args));
             }
-            Act::Visit(port) => {
+            MemberAction::Visit(port) => {
                 let (port, address) = (member.port(port)?, member.address);
                 let forward = format!("{port}:{address}:{port}");
                 return Some(shell::line(["ssh", "-N", "-L", &forward, host]));
             }
-            Act::Instead(_) => shell::Terminal::Own,
-            Act::Run(_)
-            | Act::Logs
-            | Act::Stop
-            | Act::Start
-            | Act::Restart
-            | Act::Repeat
-            | Act::LastRun
-            | Act::Pause
-            | Act::Resume
-            | Act::GiveUp
-            | Act::Erase
-            | Act::Forget => shell::Terminal::None,
+            MemberAction::Instead(_) => shell::Terminal::Allocated,
+            MemberAction::Run(_)
+            | MemberAction::Logs
+            | MemberAction::Stop
+            | MemberAction::Start
+            | MemberAction::Restart
+            | MemberAction::Repeat
+            | MemberAction::LastRun
+            | MemberAction::Pause
+            | MemberAction::Resume
+            | MemberAction::GiveUp
+            | MemberAction::Erase
+            | MemberAction::Forget => shell::Terminal::None,
         };
         let index = LazyCell::new(|| Index::of(plan));
         let fill = |symbol: &Symbol| symbols::fill(&index, member, symbol);
@@ -208,31 +210,31 @@ impl Target for Hosts {
                 let journal = task::log(plan, member, lines, follow);
                 (journal.unwrap_or(docker), shell::Terminal::None)
             }
-            Access::Exec { terminal: true, .. } => (docker, shell::Terminal::Own),
+            Access::Exec { terminal: true, .. } => (docker, shell::Terminal::Allocated),
             Access::Exec { .. } | Access::Probe => (docker, shell::Terminal::None),
         };
         Some(shell::remote(member.host.as_str(), &line, terminal))
     }
 
-    fn asks(&self, plan: &Plan, member: &Member, words: &[Text]) -> Option<String> {
+    fn query_command(&self, plan: &Plan, member: &Member, args: &[Text]) -> Option<String> {
         let index = LazyCell::new(|| Index::of(plan));
         let fill = |symbol: &Symbol| symbols::fill(&index, member, symbol);
-        let words = words.iter().map(|word| word.resolve(|symbol| fill(symbol)));
+        let args = args.iter().map(|word| word.resolve(|symbol| fill(symbol)));
         // Without compose, which costs a host several times as much.
         let container = format!("{}-{}-1", plan.identity().project(), member.name);
         let exec = ["sudo", "docker", "exec", &container].map(str::to_owned);
         let (host, line) = (
             member.host.as_str(),
-            shell::line(exec.into_iter().chain(words)),
+            shell::line(exec.into_iter().chain(args)),
         );
         Some(shell::remote(host, &line, shell::Terminal::None))
     }
 
     /// A host is told once, when it is the turn of the last of its members: those that others need are in front of them.
-    fn commands(&self, plan: &Plan, acts: &[(&Member, &Act)]) -> Vec<String> {
+    fn commands(&self, plan: &Plan, acts: &[(&Member, &MemberAction)]) -> Vec<String> {
         let file = compose_file(plan);
-        let at_once = compose::alike(acts).and_then(|(act, members)| {
-            if let (Act::OnHost(words), [_, _, ..]) = (act, &members[..]) {
+        let at_once = compose::uniform_action(acts).and_then(|(act, members)| {
+            if let (MemberAction::OnHost(words), [_, _, ..]) = (act, &members[..]) {
                 let hosts: Vec<&str> = members.iter().map(|member| member.host.as_str()).collect();
                 let (hosts, line) = (hosts.join(" "), as_root("$host", words));
                 return Some(vec![format!("for host in {hosts}; do {line}; done")]);
@@ -254,7 +256,7 @@ impl Target for Hosts {
         at_once.unwrap_or_else(|| each(acts, |member, act| self.command(plan, member, act)))
     }
 
-    fn moves(&self, plan: &Plan) -> Vec<BookStep> {
+    fn moves(&self, plan: &Plan) -> Vec<RunbookStep> {
         readdressing::steps(plan)
     }
 
@@ -278,21 +280,21 @@ impl Target for Hosts {
         render::render(plan)
     }
 
-    fn kept(&self, path: &str, text: &str) -> Result<Kept, String> {
-        compose::kept(path, text)
+    fn read_storage(&self, path: &str, text: &str) -> Result<PersistentVolumes, String> {
+        compose::read_storage(path, text)
     }
 }
 
 impl Hosts {
     /// The command that replaces the files on a host with the current ones.
-    pub(crate) fn bring(plan: &Plan, host: &str) -> String {
+    pub(crate) fn upload_all(plan: &Plan, host: &str) -> String {
         let send = Hosts::send(plan, host, "settings.txt", None);
         format!("{send} && {}", Hosts::roll(plan, host, "put"))
     }
 
     /// The command that replaces only one file or folder of a host, once all of it has arrived. Folders stay the same ones, and the host
     /// needs no more than for a rollout.
-    pub fn put(plan: &Plan, host: &str, path: &str) -> String {
+    pub fn upload(plan: &Plan, host: &str, path: &str) -> String {
         let (home, folder) = (Hosts::folder(plan), &plan.folder);
         let (new, unpack) = (
             format!("{}/put", Hosts::state_folder(plan)),
@@ -347,9 +349,9 @@ impl Hosts {
 }
 
 /// The command that runs these words on a host, as root.
-fn as_root(host: &str, words: &[String]) -> String {
-    let words = std::iter::once("sudo").chain(words.iter().map(String::as_str));
-    shell::remote(host, &shell::line(words), shell::Terminal::None)
+fn as_root(host: &str, args: &[String]) -> String {
+    let args = std::iter::once("sudo").chain(args.iter().map(String::as_str));
+    shell::remote(host, &shell::line(args), shell::Terminal::None)
 }
 
 fn compose_file(plan: &Plan) -> String {
@@ -361,8 +363,8 @@ fn compose(plan: &Plan) -> String {
 }
 
 /// How to start or change members without a rollout.
-fn by_hand(plan: &Plan) -> BookStep {
-    BookStep::new(
+fn manual_step(plan: &Plan) -> RunbookStep {
+    RunbookStep::new(
         "The usual commands start `MEMBERS` on `HOST`, and wait until they are ready. `cargo xtask diff --base COMMIT`, with the deployed commit, lists them in their [order](#order), and prints what differs from these lines. This is a rolling restart: take one host at a time, primaries last, and complete the [check](#check) in between. The last two lines are for each host at the very end. They remove what is no longer described, and tell `status` that all reloads and migrations are done:",
         "以下通常的命令在 `HOST` 上启动 `MEMBERS`，并等待其就绪。`cargo xtask diff --base COMMIT`（已部署的提交）会按[顺序](#order)列出成员，以及与这些命令不同之处。每次一台主机，主节点最后，其间完成[检查](#check)。最后两行在全部结束时对每台主机执行：移除不再描述的内容，并告知 `status` 所有重新加载和迁移均已完成：",
         [

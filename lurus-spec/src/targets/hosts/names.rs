@@ -14,10 +14,10 @@ use crate::targets::hosts::machine::Machines;
 pub(super) const FILE: &str = "names.txt";
 
 /// A site with more hosts has the shared file.
-const MOST_IN_SCRIPTS: usize = 50;
+const MAX_INLINE_HOSTS: usize = 50;
 
 pub(super) fn are_shared(plan: &Plan) -> bool {
-    plan.inventory.hosts().len() > MOST_IN_SCRIPTS
+    plan.inventory.hosts().len() > MAX_INLINE_HOSTS
 }
 
 pub(super) fn file(plan: &Plan, lines: &str) -> File {

@@ -17,7 +17,10 @@ pub(super) fn commit_script(plan: &Plan) -> File {
 
 /// Its template is not one for Handlebars, because Jinja uses the same braces.
 pub(super) fn file(plan: &Plan) -> File {
-    let logins = plan.workloads.iter().flat_map(|own| plan.logins_of(own));
+    let logins = plan
+        .workloads
+        .iter()
+        .flat_map(|workload| plan.logins_of(workload));
     let mut passwords = Vec::from_iter(logins.map(|login| login.password.env_name().to_string()));
     passwords.sort();
     passwords.dedup();

@@ -15,19 +15,18 @@ use crate::template;
 pub(super) const SCRIPT: &str = "probes.sh";
 
 /// The command with which a host runs these words in one of its members.
-pub(super) fn inside(plan: &Plan, index: &Index<'_>, member: &Member, words: &[Text]) -> String {
+pub(super) fn inside(plan: &Plan, index: &Index<'_>, member: &Member, args: &[Text]) -> String {
     let project = plan.identity().project();
     format!(
         "docker exec {project}-{}-1 {}",
         member.name,
-        line(index, member, words)
+        line(index, member, args)
     )
 }
 
-fn line(index: &Index<'_>, member: &Member, words: &[Text]) -> String {
+fn line(index: &Index<'_>, member: &Member, args: &[Text]) -> String {
     shell::line(
-        words
-            .iter()
+        args.iter()
             .map(|word| word.resolve(|symbol| fill(index, member, symbol))),
     )
 }
@@ -49,7 +48,7 @@ pub(super) fn scripts<'p>(plan: &'p Plan, index: &Index<'_>) -> BTreeMap<&'p Hos
             true => line(index, &probe.member, &probe.command),
             false => inside(plan, index, &probe.member, &probe.command),
         };
-        let call = shell::line(["probe", probe.component.as_str(), &probe.what]);
+        let call = shell::line(["probe", probe.component.as_str(), &probe.description]);
         *calls.entry(&probe.member.host).or_default() += &format!("{call} {command} &\n");
     }
     let functions = template::render(

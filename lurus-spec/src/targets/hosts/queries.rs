@@ -6,14 +6,14 @@ use crate::targets::shell;
 
 /// Questions to one host. It answers them side by side, each within its own time limit, and changes nothing.
 #[derive(Debug)]
-pub struct Questions<'p> {
+pub struct Queries<'p> {
     pub(super) plan: &'p Plan,
     pub(super) host: &'p str,
     functions: String,
     calls: String,
 }
 
-impl<'p> Questions<'p> {
+impl<'p> Queries<'p> {
     /// The usual time limit. A busy host must not be reported as down.
     pub const SECONDS: u64 = 60;
 
@@ -36,19 +36,19 @@ impl<'p> Questions<'p> {
     }
 
     /// Adds a command, which has the variables `project`, `home`, `state` and `folder`.
-    pub fn ask(&mut self, name: &str, command: &str) {
-        self.ask_within(name, Self::SECONDS, command);
+    pub fn add_query(&mut self, name: &str, command: &str) {
+        self.add_with_timeout(name, Self::SECONDS, command);
     }
 
     /// The same with another time limit.
-    pub fn ask_within(&mut self, name: &str, seconds: u64, command: &str) {
+    pub fn add_with_timeout(&mut self, name: &str, seconds: u64, command: &str) {
         self.calls += &shell::line(["ask", name, &seconds.to_string(), command]);
         self.calls.push('\n');
     }
 
     /// The command that runs these words in a member.
-    pub fn inside(&self, index: &Index<'_>, member: &Member, words: &[Text]) -> String {
-        probes::inside(self.plan, index, member, words)
+    pub fn inside(&self, index: &Index<'_>, member: &Member, args: &[Text]) -> String {
+        probes::inside(self.plan, index, member, args)
     }
 
     /// The script for root. The braces keep a shell from running half of it.

@@ -7,7 +7,7 @@ use serde_json::json;
 
 use crate::file_tree::{File, header};
 use crate::literal::Duration;
-use crate::plan::{Ask, Cost, Kind, Member, Plan, Probe, Workload, told_by_tasks};
+use crate::plan::{Ask, Cost, Kind, Member, Plan, Probe, Workload, task_metrics_dir};
 use crate::targets::hosts::unit_names::readiness_unit;
 use crate::targets::hosts::{Hosts, task};
 use crate::targets::shell;
@@ -30,7 +30,7 @@ const UNLESS_UPGRADED: &str = concat!(
 pub(super) fn check(workload: &Workload, member: &Member) -> Option<[String; 2]> {
     let probe = workload.gate.as_ref()?;
     let (address, port) = (member.address, member.port(&probe.port)?);
-    Some(match &probe.asks {
+    Some(match &probe.check {
         Ask::Http(path) => {
             let url = format!("http://{address}:{port}{path}");
             let address = address.to_string();
@@ -40,11 +40,11 @@ pub(super) fn check(workload: &Workload, member: &Member) -> Option<[String; 2]>
                 .iter()
                 .map(|(name, value)| format!("{name}: {value}"));
             let headers: Vec<String> = headers.collect();
-            let mut words = vec!["sh", "-c", UNLESS_UPGRADED, path];
-            words.extend("curl -fsSg -m 4 -o /dev/null -w %{redirect_url}".split(' '));
-            words.extend(headers.iter().flat_map(|header| ["-H", header]));
-            words.extend(["--noproxy", &address, &url]);
-            let line = shell::line(words);
+            let mut args = vec!["sh", "-c", UNLESS_UPGRADED, path];
+            args.extend("curl -fsSg -m 4 -o /dev/null -w %{redirect_url}".split(' '));
+            args.extend(headers.iter().flat_map(|header| ["-H", header]));
+            args.extend(["--noproxy", &address, &url]);
+            let line = shell::line(args);
             [format!("answer GET {path}"), line]
         }
         Ask::Tcp => {
@@ -96,7 +96,7 @@ impl Hosts {
     }
 
     /// The command that succeeds if a member passes the readiness check of the files from before the rollout that is under way.
-    pub fn passes_former_check(plan: &Plan, member: &Member) -> String {
+    pub fn passes_previous_check(plan: &Plan, member: &Member) -> String {
         let script = format!("{}/before/{SCRIPT}", Hosts::state_folder(plan));
         let run = shell::line(["sudo", "sh", &script]);
         let run = shell::remote(member.host.as_str(), &run, shell::Terminal::None);
@@ -158,7 +158,7 @@ pub(super) fn files(plan: &Plan) -> [(String, File); 3] {
 
 /// The script that writes the results where the metrics of the host are collected.
 fn record(plan: &Plan) -> String {
-    let (folder, state) = (told_by_tasks(plan.identity()), Hosts::state_folder(plan));
+    let (folder, state) = (task_metrics_dir(plan.identity()), Hosts::state_folder(plan));
     template::render(
         "record-readiness.sh",
         include_str!("record-readiness.sh.hbs"),

@@ -6,7 +6,7 @@ use crate::file_tree::{File, FileTree, TreePath};
 use crate::literal::HostName;
 use crate::plan::{Cost, Index, Member, Plan, Symbol, Text, Workload};
 use crate::targets::clients::{CLIENTS, clients};
-use crate::targets::compose::{Delivery, Deployed, Scripts, Services, write};
+use crate::targets::compose::{Delivery, DeployedMember, Scripts, Services, write};
 use crate::targets::hosts::firewall::Firewall;
 use crate::targets::hosts::machine::machines;
 use crate::targets::hosts::symbols::fill;
@@ -40,38 +40,38 @@ pub(super) fn render(plan: &Plan) -> FileTree {
             let described = described.expect("a checked member is on a host of the inventory");
             let rules = File::text(firewall.render(described, members));
             let rules = rules.read_by("the host's firewall", reload);
-            system.put("etc/nftables.conf", rules);
+            system.add("etc/nftables.conf", rules);
         }
         if let Some(script) = scripts.remove(host) {
-            files.put(drift::SCRIPT, File::text(script));
+            files.add(drift::SCRIPT, File::text(script));
         }
         if let Some(script) = probes.remove(host) {
-            files.put(probes::SCRIPT, script);
+            files.add(probes::SCRIPT, script);
         }
         if let Some(script) = readiness::script(plan, members) {
-            files.put(readiness::SCRIPT, script);
+            files.add(readiness::SCRIPT, script);
         }
-        files.put(apply::SCRIPT, applies.of(host, machine, &files));
-        files.put(rollout::SCRIPT, rollouts.of(host, machine, &system));
+        files.add(apply::SCRIPT, applies.of(host, machine, &files));
+        files.add(rollout::SCRIPT, rollouts.of(host, machine, &system));
         TreePath::new("system")
             .and_then(|folder| files.mount(&folder, system))
             .expect("no two files of a host have the same path");
         (host, files)
     });
     let mut tree = FileTree::of_hosts(folders.collect());
-    tree.put(
+    tree.add(
         system::INVENTORY,
         system::inventory(plan, &machines, &names),
     );
-    tree.put(playbook::NAME, playbook::file(plan));
-    tree.put(playbook::COMMIT, playbook::commit_script(plan));
+    tree.add(playbook::NAME, playbook::file(plan));
+    tree.add(playbook::COMMIT, playbook::commit_script(plan));
     if names::are_shared(plan) {
-        tree.put(names::FILE, names::file(plan, &names));
+        tree.add(names::FILE, names::file(plan, &names));
     }
     if let Some(config) = ssh_config::file(plan) {
-        tree.put(ssh_config::NAME, config);
+        tree.add(ssh_config::NAME, config);
     }
-    tree.put(CLIENTS, clients(plan, &index, &fill, &plan.floating));
+    tree.add(CLIENTS, clients(plan, &index, &fill, &plan.floating));
     tree
 }
 
@@ -82,15 +82,15 @@ fn host_tree(
     members: &[(&Workload, &Member)],
     services: &mut Services,
 ) -> FileTree {
-    let beside = |member: &Member| &member.host == host;
+    let is_colocated = |member: &Member| &member.host == host;
     let mut tree = FileTree::default();
     let deployed = members.iter().map(|(workload, member)| {
-        let deployed = Deployed {
+        let deployed = DeployedMember {
             plan,
             workload,
             member,
             fill,
-            beside: &beside,
+            is_in_project: &is_colocated,
             delivery: Delivery::InPlace,
         };
         let network = match bridge_network::is_inside(workload) {
@@ -101,7 +101,7 @@ fn host_tree(
     });
     let mut scripts = Scripts::default();
     let deployed = deployed.inspect(|(own, _)| scripts.add(own)).collect();
-    scripts.put(&mut tree);
+    scripts.add_to(&mut tree);
     let mut workloads = members.iter().map(|(workload, _)| workload);
     let networks = match workloads.any(|workload| bridge_network::is_inside(workload)) {
         true => bridge_network::network(plan),
@@ -110,7 +110,7 @@ fn host_tree(
     let file = "docker-compose.yml";
     let more = Node::empty_map().with_filled("networks", networks);
     write(&mut tree, file, plan, deployed, more, Some(services));
-    super::migration::put(&mut tree, plan, members, fill);
+    super::migration::add_scripts(&mut tree, plan, members, fill);
     tree
 }
 

@@ -8,7 +8,7 @@ use serde::Serialize;
 
 use crate::file_tree::{File, FileTree, digest, header};
 use crate::literal::{HostName, Name};
-use crate::plan::{Member, Plan, Workload, told_by_tasks};
+use crate::plan::{Member, Plan, Workload, task_metrics_dir};
 use crate::targets::compose::{CHECK_IMAGES, Container, ServiceKind};
 use crate::targets::hosts::machine::Machine;
 use crate::targets::hosts::{Hosts, baseline, images, names, state, task};
@@ -35,7 +35,7 @@ const TEMPLATE: &str = concat!(
 pub(super) const UNPACK: &str = "tar --no-same-owner --exclude=._* -xf -; chmod -R a=r,u+w,a+X .; test ! -e .env || chmod 600 .env";
 
 /// The image that runs and two earlier ones, so that a rollback needs no registry.
-const KEPT_IMAGES: usize = 3;
+const RETAINED_IMAGES: usize = 3;
 
 /// Stands for the name of the host in a rendered template. No shell script contains this character.
 const HOST: &str = "\0";
@@ -44,14 +44,14 @@ const HOST: &str = "\0";
 #[derive(Debug, Serialize)]
 struct Script<'a> {
     #[serde(flatten)]
-    common: &'a Common,
+    common: &'a SharedValues,
     #[serde(flatten)]
-    own: &'a Own,
+    own: &'a HostValues,
 }
 
 /// The values that depend on what a host runs.
 #[derive(Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-struct Own {
+struct HostValues {
     packages: String,
     units: String,
     /// The paths of the system files.
@@ -63,12 +63,12 @@ struct Own {
     /// What the host's members need of its CPU.
     cpu: Vec<Cpu>,
     /// Its members whose images need a login.
-    private: Vec<images::Private>,
+    private: Vec<images::PrivateImage>,
 }
 
 /// The values that all hosts share.
 #[derive(Debug, Default, Serialize)]
-struct Common {
+struct SharedValues {
     header: String,
     cluster: String,
     project: String,
@@ -142,9 +142,9 @@ fn cpu(machine: &Machine<'_>) -> Vec<Cpu> {
 /// The scripts of a cluster's hosts. The template is long, so it is rendered once for all hosts that differ only in their names.
 pub(super) struct Scripts<'p> {
     plan: &'p Plan,
-    common: Common,
+    common: SharedValues,
     /// The text before, between and after the places of the name.
-    rendered: BTreeMap<Own, Vec<String>>,
+    rendered: BTreeMap<HostValues, Vec<String>>,
 }
 
 impl<'p> Scripts<'p> {
@@ -166,7 +166,7 @@ impl<'p> Scripts<'p> {
         let workloads = machine.members.iter().map(|(workload, _)| workload);
         let issuers = workloads.flat_map(|workload| &workload.internal.issuer);
         let issued = issuers.flat_map(|issuer| &issuer.certificates);
-        let own = Own {
+        let own = HostValues {
             issued: shell::line(issued.map(Name::as_str)),
             packages: Vec::from_iter(machine.packages()).join(" "),
             units: machine.units(plan).join(" "),
@@ -183,11 +183,11 @@ impl<'p> Scripts<'p> {
     }
 }
 
-fn common(plan: &Plan, names: &str) -> Common {
+fn common(plan: &Plan, names: &str) -> SharedValues {
     let project = plan.identity().project();
     let [described, loaded] = state::packet_filters(plan);
     let find_folder = Hosts::find_folder(plan);
-    Common {
+    SharedValues {
         header: header(&plan.cluster),
         cluster: plan.cluster.to_string(),
         start: format!("/etc/{project}/{}", task::START),
@@ -202,11 +202,11 @@ fn common(plan: &Plan, names: &str) -> Common {
         hashes: state::HASHES,
         applied: state::APPLIED,
         health: super::state::HEALTH,
-        daemon: digest(baseline::engine(plan).as_bytes()),
+        daemon: digest(baseline::daemon_json(plan).as_bytes()),
         firewall_unit: nftables::unit_path(plan.identity()),
         described,
         loaded,
-        told: told_by_tasks(plan.identity()).to_string(),
+        told: task_metrics_dir(plan.identity()).to_string(),
         names: match names::are_shared(plan) {
             true => String::new(),
             false => names.to_owned(),
@@ -217,7 +217,7 @@ fn common(plan: &Plan, names: &str) -> Common {
         image_architecture: "{{.Architecture}}",
         data_root: "{{.DockerRootDir}}",
         mounts: "{{range .Mounts}}{{$.Id}} {{.Source}} /proc/{{$.State.Pid}}/root{{println .Destination}}{{end}}",
-        kept: KEPT_IMAGES,
+        kept: RETAINED_IMAGES,
         states: Container::STATES,
         ready: ready_pattern(),
         containers: r#"{{.Names}} {{.Label "com.docker.compose.project"}}"#,
@@ -263,13 +263,13 @@ impl Hosts {
     }
 
     /// The command with which a member's program reads the files that [`send`](Self::send) brought; `None` if it cannot.
-    pub fn tries(plan: &Plan, workload: &Workload, member: &Member) -> Option<String> {
-        let (program, words) = workload.tries.as_ref()?.split_first()?;
+    pub fn config_check(plan: &Plan, workload: &Workload, member: &Member) -> Option<String> {
+        let (program, args) = workload.tries.as_ref()?.split_first()?;
         let file = format!("{}/next/docker-compose.yml", Hosts::state_folder(plan));
         let run = ["sudo", "docker", "compose", "-f", &file, "run"];
         let options = ["--rm", "--no-deps", "-T", "--entrypoint", program];
         let head = run.into_iter().chain(options).chain([member.name.as_str()]);
-        let line = shell::line(head.chain(words.iter().map(String::as_str)));
+        let line = shell::line(head.chain(args.iter().map(String::as_str)));
         let host = member.host.as_str();
         Some(shell::remote(host, &line, shell::Terminal::None))
     }
@@ -289,8 +289,8 @@ impl Hosts {
 }
 
 /// A line of a shell, with its words quoted where that is needed.
-pub fn quoted(words: &[&str]) -> String {
-    shell::line(words)
+pub fn quoted(args: &[&str]) -> String {
+    shell::line(args)
 }
 
 #[cfg(test)]
@@ -299,16 +299,16 @@ mod tests {
 
     #[test]
     fn the_script_has_what_its_template_reads() {
-        let own = &Own {
+        let own = &HostValues {
             cpu: vec![Cpu::default()],
-            private: vec![images::Private {
+            private: vec![images::PrivateImage {
                 logins: vec![String::new()],
-                ..images::Private::default()
+                ..images::PrivateImage::default()
             }],
-            ..Own::default()
+            ..HostValues::default()
         };
-        let common = &Common::default();
-        let mistakes = template::check_against(TEMPLATE, &Script { common, own });
-        assert!(mistakes.is_empty(), "{mistakes:#?}");
+        let common = &SharedValues::default();
+        let errors = template::check_against(TEMPLATE, &Script { common, own });
+        assert!(errors.is_empty(), "{errors:#?}");
     }
 }

@@ -4,7 +4,7 @@
 
 use crate::plan::Plan;
 use crate::targets::compose::{ObservedContainer, all_at_once};
-use crate::targets::hosts::queries::Questions;
+use crate::targets::hosts::queries::Queries;
 use crate::targets::hosts::{Hosts, task};
 use crate::targets::shell;
 
@@ -47,50 +47,50 @@ const CONTENTS: &str = r#"contents() {
 }
 "#;
 
-impl Questions<'_> {
+impl Queries<'_> {
     /// `containers`, as [`ObservedContainer::read`] reads them.
     pub fn containers(&mut self) {
         let list = ObservedContainer::list(self.plan.identity());
         self.define(HEALTH);
-        self.ask("containers", &format!("with_current_health {list}"));
+        self.add_query("containers", &format!("with_current_health {list}"));
     }
 
     /// `services`: the hash of each service in the host's Compose file.
     pub fn services(&mut self) {
         self.define(HASHES);
-        self.ask("services", &service_hashes(self.plan, r#""$folder""#));
+        self.add_query("services", &service_hashes(self.plan, r#""$folder""#));
     }
 
     /// `applied`: an error, unless another tool has replaced the files. Then it is what a command prints.
     pub fn if_replaced(&mut self, command: &str) {
         self.define(APPLIED);
         let condition = r#"is_replaced "$folder" "$state""#;
-        self.ask("applied", &[condition, command].join(" && "));
+        self.add_query("applied", &[condition, command].join(" && "));
     }
 
     /// `files` and `secrets`: the digest of each file and of each line of `.env`, as `sha256sum` prints them.
     pub fn digests(&mut self) {
         self.define(READERS);
-        self.ask("files", "files");
-        self.ask("secrets", "secrets");
+        self.add_query("files", "files");
+        self.add_query("secrets", "secrets");
     }
 
     /// `described` and `loaded`: the firewall rules that a command prints, and those of the kernel.
     pub fn firewall(&mut self, print_rules: &str) {
         let [described, loaded] = packet_filters(self.plan);
-        self.ask("described", &format!("{print_rules} | {described}"));
-        self.ask("loaded", &loaded);
+        self.add_query("described", &format!("{print_rules} | {described}"));
+        self.add_query("loaded", &loaded);
     }
 
     /// `system`: the digests of these files; `tasks`: the units of scheduled tasks; `restarts`: the counts of young containers.
     pub fn drift(&mut self, system: &[&str]) {
-        self.ask("system", &shell::line(["sha256sum"].iter().chain(system)));
-        self.ask(
+        self.add_query("system", &shell::line(["sha256sum"].iter().chain(system)));
+        self.add_query(
             "restarts",
             &ObservedContainer::restarts(self.plan.identity()),
         );
-        if let Some(question) = task::question(self.plan, self.host) {
-            self.ask("tasks", &question);
+        if let Some(question) = task::query(self.plan, self.host) {
+            self.add_query("tasks", &question);
         }
     }
 }
@@ -110,7 +110,7 @@ impl Hosts {
     /// | `pending`, `before`, `reboot` | no error while a set-up, a rollout or a reboot is unfinished |
     /// | `tasks`, `containers`, `restarts`, `services` | what systemd, Docker and Compose say |
     pub fn state(plan: &Plan, host: &str, system: &[&str]) -> String {
-        let mut questions = Questions::to(plan, host);
+        let mut questions = Queries::to(plan, host);
         questions.containers();
         questions.services();
         questions.digests();
@@ -126,7 +126,7 @@ impl Hosts {
             ("pending", "test -e $state/pending"),
             ("before", "test -e $state/before -o -e $state/first"),
         ] {
-            questions.ask(name, command);
+            questions.add_query(name, command);
         }
         questions.line()
     }

@@ -7,7 +7,7 @@ use crate::targets::hosts::bridge_network;
 use crate::targets::referents::port;
 
 pub(super) fn fill(index: &Index<'_>, member: &Member, symbol: &Symbol) -> String {
-    let beside = |workload: &Name, port: &str| index.here(workload, port, &member.host);
+    let colocated = |workload: &Name, port: &str| index.local_member(workload, port, &member.host);
     let is_inside = || {
         let own = index.member(&member.name);
         own.is_some_and(|(workload, _)| bridge_network::is_inside(workload))
@@ -27,15 +27,15 @@ pub(super) fn fill(index: &Index<'_>, member: &Member, symbol: &Symbol) -> Strin
         Symbol::OwnPort(name) => port(member, name),
         Symbol::FirstElse(first, others) => if member.index == 1 { first } else { others }.clone(),
         Symbol::Beside(workload, name) => {
-            let beside = beside(workload, name);
-            format!("{}:{}", beside.address, port(beside, name))
+            let colocated = colocated(workload, name);
+            format!("{}:{}", colocated.address, port(colocated, name))
         }
-        Symbol::BesideAddress(workload, name) => beside(workload, name).address.to_string(),
-        Symbol::BesidePort(workload, name) => port(beside(workload, name), name),
+        Symbol::BesideAddress(workload, name) => colocated(workload, name).address.to_string(),
+        Symbol::BesidePort(workload, name) => port(colocated(workload, name), name),
         Symbol::EachBeside(workload, name) => index
             .serving(workload, name, &member.host)
             .iter()
-            .map(|beside| format!("{}:{}", beside.address, port(beside, name)))
+            .map(|colocated| format!("{}:{}", colocated.address, port(colocated, name)))
             .collect::<Vec<_>>()
             .join(" "),
         Symbol::Outside(other, name)

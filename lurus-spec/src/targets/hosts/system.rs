@@ -13,7 +13,7 @@ use crate::targets::hosts::time_servers::TimeServers;
 use crate::targets::hosts::{
     Hosts, baseline, bridge_network, drift, journal, names, rollout, task,
 };
-use crate::targets::{BookStep, copied};
+use crate::targets::{RunbookStep, upload_cost};
 use crate::yaml::{Node, document, map, seq};
 
 /// The function that gives the files of a host's system, once for each host.
@@ -25,7 +25,7 @@ pub(super) fn trees(
     let project = plan.identity().project();
     let in_common = [baseline::files(plan).into(), journal::files(plan)].concat();
     let kernel = format!("etc/sysctl.d/60-{project}.conf");
-    let mut wanted = wanted(plan);
+    let mut wanted = required_settings(plan);
     let usual = settings(plan, BTreeMap::new());
     let (tells, checks) = (drift::files(plan), super::readiness::files(plan));
     move |host, machine| {
@@ -36,26 +36,26 @@ pub(super) fn trees(
                 let body = file.body.resolve(|symbol| fill(member, symbol));
                 let text = format!("# {}\n{body}", header(&plan.cluster));
                 let written = File::text(text).read_by(member.name.as_str(), file.cost.clone());
-                tree.put(&file.path.as_str()[1..], written);
+                tree.add(&file.path.as_str()[1..], written);
             }
         }
         let metrics = tells.iter().chain(&checks).filter(|_| machine.is_monitored);
         let files = in_common.iter().chain(metrics).cloned();
         let files = files.chain(task::files(plan, machine));
         for (path, file) in files.chain(time_servers.files(host)) {
-            tree.put(path, file);
+            tree.add(path, file);
         }
         let own = wanted.remove(host).map(|wanted| settings(plan, wanted));
-        tree.put(kernel.as_str(), own.unwrap_or_else(|| usual.clone()));
+        tree.add(kernel.as_str(), own.unwrap_or_else(|| usual.clone()));
         tree
     }
 }
 
 /// Settings of a kernel, with the members that need each.
-type Wanted = BTreeMap<KernelSetting, BTreeSet<String>>;
+type RequiredSysctls = BTreeMap<KernelSetting, BTreeSet<String>>;
 
 /// Adds a setting, unless its key has another value already.
-fn want_by_default(wanted: &mut Wanted, setting: KernelSetting, reader: &str) {
+fn want_by_default(wanted: &mut RequiredSysctls, setting: KernelSetting, reader: &str) {
     let is_other = |other: &KernelSetting| other.key == setting.key && other.value != setting.value;
     if !wanted.keys().any(is_other) {
         wanted.entry(setting).or_default().insert(reader.to_owned());
@@ -63,7 +63,7 @@ fn want_by_default(wanted: &mut Wanted, setting: KernelSetting, reader: &str) {
 }
 
 /// The file with the settings of a host's kernel: those of every host, and those that its members need.
-fn settings(plan: &Plan, mut wanted: Wanted) -> File {
+fn settings(plan: &Plan, mut wanted: RequiredSysctls) -> File {
     for setting in baseline::kernel() {
         want_by_default(&mut wanted, setting, "the host itself");
     }
@@ -73,14 +73,14 @@ fn settings(plan: &Plan, mut wanted: Wanted) -> File {
     }
     let impact = Impact {
         workloads: wanted.into_values().flatten().collect(),
-        cost: copied("sysctl --system"),
+        cost: upload_cost("sysctl --system"),
         ..Impact::default()
     };
     File::with_impact(text, impact)
 }
 
 /// The step that sets up the hosts, whose folders were copied to them; `None` if nothing runs on them.
-pub(super) fn start(plan: &Plan) -> Option<BookStep> {
+pub(super) fn start(plan: &Plan) -> Option<RunbookStep> {
     let hosts: Vec<&str> = baseline::used(plan)
         .into_iter()
         .map(HostName::as_str)
@@ -92,7 +92,7 @@ pub(super) fn start(plan: &Plan) -> Option<BookStep> {
     let names = names::arguments(plan).map_or_default(|arguments| {
         format!("  ssh \"$host\" sudo sh {script} {arguments} || break\n")
     });
-    Some(BookStep::new(
+    Some(RunbookStep::new(
         "Set up the systems of the hosts before anything runs on them: packages, Docker if there is none, the firewall, host names, kernel settings and timers. This can be repeated. The firewall lets in SSH on the described port; it is rolled back after a minute unless the second command, which opens a new connection, confirms it:",
         "在启动服务之前，先配置各主机的系统：软件包、Docker 引擎（如果没有）、防火墙、主机名、内核参数和定时器。可以重复执行。防火墙会放行所描述端口上的 SSH；如果第二条命令没有通过新的连接加以确认，新规则会在一分钟后自动撤销：",
         format!(
@@ -145,11 +145,11 @@ pub(super) fn inventory(plan: &Plan, machines: &Machines<'_>, names: &str) -> Fi
 const LOW_PORTS: &str = "net.ipv4.ip_unprivileged_port_start";
 
 /// The settings that members need of their hosts' kernels.
-fn wanted(plan: &Plan) -> BTreeMap<&HostName, Wanted> {
-    let mut hosts: BTreeMap<_, Wanted> = BTreeMap::new();
+fn required_settings(plan: &Plan) -> BTreeMap<&HostName, RequiredSysctls> {
+    let mut hosts: BTreeMap<_, RequiredSysctls> = BTreeMap::new();
     for (workload, member) in plan.members() {
-        let own = workload.kernel.iter().cloned();
-        for setting in own.chain(low_port(workload, member)) {
+        let settings = workload.kernel.iter().cloned();
+        for setting in settings.chain(low_port(workload, member)) {
             let wanted = hosts.entry(&member.host).or_default();
             let members = wanted.entry(setting).or_default();
             members.insert(member.name.to_string());
@@ -181,7 +181,7 @@ fn low_port(workload: &Workload, member: &Member) -> Option<KernelSetting> {
 }
 
 /// Leaves one value for low ports: the lowest one serves all members of a host.
-fn with_lowest_port(wanted: &mut Wanted) {
+fn with_lowest_port(wanted: &mut RequiredSysctls) {
     let (ports, others): (Vec<_>, Vec<_>) = std::mem::take(wanted)
         .into_iter()
         .partition(|(setting, _)| setting.key == LOW_PORTS);

@@ -9,18 +9,19 @@ use std::collections::BTreeSet;
 use crate::file_tree::{File, header};
 use crate::localization::Words;
 use crate::plan::{
-    Act, Choice, Cost, EXIT_STATUS, Kind, Member, Plan, Runs, Schedule, Workload, told_by_tasks,
+    Cost, CronField, EXIT_STATUS, Kind, Member, MemberAction, Plan, Schedule, TaskRuns, Workload,
+    task_metrics_dir,
 };
 use crate::targets::hosts::Hosts;
 use crate::targets::hosts::machine::Machine;
-use crate::targets::{copied, shell};
+use crate::targets::{shell, upload_cost};
 
 #[derive(Clone, Copy)]
 struct Task<'a> {
     plan: &'a Plan,
     workload: &'a Workload,
     member: &'a Member,
-    runs: &'a Runs,
+    runs: &'a TaskRuns,
 }
 
 fn tasks(plan: &Plan) -> impl Iterator<Item = Task<'_>> {
@@ -54,8 +55,8 @@ fn tasks_on<'a>(plan: &'a Plan, machine: &'a Machine<'_>) -> impl Iterator<Item 
 }
 
 pub(super) fn timers(plan: &Plan, machine: &Machine<'_>) -> BTreeSet<String> {
-    let own = tasks_on(plan, machine);
-    own.map(|task| format!("{}.timer", task.unit())).collect()
+    let tasks = tasks_on(plan, machine);
+    tasks.map(|task| format!("{}.timer", task.unit())).collect()
 }
 
 /// The timer of a member; `None` if it has no schedule.
@@ -66,8 +67,8 @@ pub(super) fn timer_of(plan: &Plan, member: &Member) -> Option<String> {
 
 /// The files for the scheduled tasks of a host, by their paths below the root.
 pub(super) fn files(plan: &Plan, machine: &Machine<'_>) -> Vec<(String, File)> {
-    let own: Vec<Task<'_>> = tasks_on(plan, machine).collect();
-    if own.is_empty() {
+    let tasks: Vec<Task<'_>> = tasks_on(plan, machine).collect();
+    if tasks.is_empty() {
         return Vec::new();
     }
     let project = plan.identity().project();
@@ -76,23 +77,23 @@ pub(super) fn files(plan: &Plan, machine: &Machine<'_>) -> Vec<(String, File)> {
         let names = readers.iter().map(|task| task.member.name.as_str());
         names.fold(file, |file, name| file.read_by(name, cost.clone()))
     };
-    let made = copied("systemd-tmpfiles --create");
+    let made = upload_cost("systemd-tmpfiles --create");
     // Each run reads them again.
     let mut files = vec![
         (
             format!("etc/{project}/run-task"),
-            file(run(plan), &own, Cost::Nothing),
+            file(run(plan), &tasks, Cost::Nothing),
         ),
         (
             format!("etc/{project}/{START}"),
-            file(start(plan), &own, Cost::Nothing),
+            file(start(plan), &tasks, Cost::Nothing),
         ),
         (
             format!("etc/tmpfiles.d/{project}.conf"),
-            file(told(plan, &own), &own, made),
+            file(init_result_files(plan, &tasks), &tasks, made),
         ),
     ];
-    for task in own {
+    for task in tasks {
         let unit = task.unit();
         let path = format!("etc/systemd/system/{unit}");
         let line = format!("sh /etc/{project}/{START} {unit}.timer");
@@ -129,7 +130,7 @@ pub(super) fn find_files(plan: &Plan) -> String {
 /// The script that runs a task once.
 fn run(plan: &Plan) -> String {
     let project = plan.identity().project();
-    let folder = told_by_tasks(plan.identity());
+    let folder = task_metrics_dir(plan.identity());
     let find = find_files(plan);
     format!(
         r#"# Runs a task of the cluster once, and records its exit status. Its unit calls this: `systemctl start {project}-TASK`.
@@ -188,8 +189,8 @@ done
 }
 
 /// Creates the result files before the first run, so that a missing first run is noticed too.
-fn told(plan: &Plan, tasks: &[Task<'_>]) -> String {
-    let folder = told_by_tasks(plan.identity());
+fn init_result_files(plan: &Plan, tasks: &[Task<'_>]) -> String {
+    let folder = task_metrics_dir(plan.identity());
     let mut out = format!("d {folder} 0755 root root -\n");
     for task in tasks {
         let name = &task.member.name;
@@ -226,7 +227,7 @@ impl Task<'_> {
              TimeoutStopSec={stop}\n",
             self.member.name,
             self.member.name,
-            self.runs.longest.as_secs().max(1),
+            self.runs.timeout.as_secs().max(1),
         )
     }
 
@@ -255,16 +256,16 @@ impl Task<'_> {
 fn calendar(schedule: &Schedule) -> String {
     const DAYS: [&str; 7] = ["Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"];
     let weekdays = match &schedule.weekdays {
-        Choice::Any => String::new(),
-        Choice::Of(numbers) => {
+        CronField::Any => String::new(),
+        CronField::Of(numbers) => {
             let names = numbers.iter();
             let names = names.filter_map(|day| DAYS.get(usize::from(*day)).copied());
             format!("{} ", names.collect::<Vec<_>>().join(","))
         }
     };
-    let numbers = |choice: &Choice| match choice {
-        Choice::Any => "*".to_owned(),
-        Choice::Of(numbers) => {
+    let numbers = |choice: &CronField| match choice {
+        CronField::Any => "*".to_owned(),
+        CronField::Of(numbers) => {
             let numbers = numbers.iter().map(|number| format!("{number:02}"));
             numbers.collect::<Vec<_>>().join(",")
         }
@@ -277,7 +278,7 @@ fn calendar(schedule: &Schedule) -> String {
 
 /// What somebody has to look after in a scheduled task.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Trouble {
+pub enum TaskProblem {
     /// Its last run since the host was started.
     Failed,
     /// Its schedule.
@@ -285,8 +286,8 @@ pub enum Trouble {
 }
 
 impl Hosts {
-    /// The tasks with a trouble, by what systemd said about the units of [`question`].
-    pub fn troubles<'p>(plan: &'p Plan, answer: &str) -> Vec<(&'p Member, Trouble)> {
+    /// The tasks with a trouble, by what systemd said about the units of [`query`].
+    pub fn task_problems<'p>(plan: &'p Plan, answer: &str) -> Vec<(&'p Member, TaskProblem)> {
         let has = |unit: &str, is_meant: &dyn Fn(&str) -> bool| {
             let mut units = answer.split("\n\n").map(str::lines);
             let id = format!("Id={unit}");
@@ -300,8 +301,8 @@ impl Hosts {
             let paused = has(&format!("{unit}.timer"), &|line| {
                 line == "UnitFileState=disabled"
             });
-            let failed = failed.then_some((task.member, Trouble::Failed));
-            let paused = paused.then_some((task.member, Trouble::Paused));
+            let failed = failed.then_some((task.member, TaskProblem::Failed));
+            let paused = paused.then_some((task.member, TaskProblem::Paused));
             failed.into_iter().chain(paused)
         });
         troubles.collect()
@@ -309,7 +310,7 @@ impl Hosts {
 }
 
 /// The command that asks systemd about the tasks of a host; `None` if it has none.
-pub(super) fn question(plan: &Plan, host: &str) -> Option<String> {
+pub(super) fn query(plan: &Plan, host: &str) -> Option<String> {
     let own = tasks(plan).filter(|task| task.member.host.as_str() == host);
     let units =
         own.flat_map(|task| ["service", "timer"].map(|end| format!("{}.{end}", task.unit())));
@@ -329,31 +330,31 @@ pub(super) fn log(plan: &Plan, member: &Member, lines: u32, follow: bool) -> Opt
 
 /// The command that acts on a task on its host; `None` if the member is not a scheduled task, or if a task is treated like any
 /// other member.
-pub(super) fn command(plan: &Plan, member: &Member, act: &Act) -> Option<String> {
+pub(super) fn command(plan: &Plan, member: &Member, act: &MemberAction) -> Option<String> {
     let task = tasks(plan).find(|task| task.member.name == member.name)?;
     let unit = task.unit();
     let timer = format!("{unit}.timer");
-    let system = |words: &[&str]| shell::line(["sudo", "systemctl"].iter().chain(words));
+    let system = |args: &[&str]| shell::line(["sudo", "systemctl"].iter().chain(args));
     match act {
-        Act::Repeat => Some(system(&["start", &unit])),
-        Act::Logs => log(plan, member, 50, false),
-        Act::LastRun => Some(system(&["--no-pager", "status", &timer, &unit])),
-        Act::Pause => Some(system(&["disable", "--now", &timer])),
+        MemberAction::Repeat => Some(system(&["start", &unit])),
+        MemberAction::Logs => log(plan, member, 50, false),
+        MemberAction::LastRun => Some(system(&["--no-pager", "status", &timer, &unit])),
+        MemberAction::Pause => Some(system(&["disable", "--now", &timer])),
         // `clean` deletes the time of the last run, so that the timer does not catch up on missed runs.
-        Act::Resume => Some(format!(
+        MemberAction::Resume => Some(format!(
             "{} && {}",
             system(&["clean", "--what=state", &timer]),
             system(&["enable", "--now", &timer])
         )),
-        Act::Run(_)
-        | Act::OnHost(_)
-        | Act::Stop
-        | Act::Start
-        | Act::Restart
-        | Act::GiveUp
-        | Act::Erase
-        | Act::Forget
-        | Act::Instead(_)
-        | Act::Visit(_) => None,
+        MemberAction::Run(_)
+        | MemberAction::OnHost(_)
+        | MemberAction::Stop
+        | MemberAction::Start
+        | MemberAction::Restart
+        | MemberAction::GiveUp
+        | MemberAction::Erase
+        | MemberAction::Forget
+        | MemberAction::Instead(_)
+        | MemberAction::Visit(_) => None,
     }
 }

@@ -14,8 +14,8 @@ use crate::file_tree::{File, header};
 use crate::literal::{HostName, Ip, Port};
 use crate::model::Network;
 use crate::plan::{Cost, Plan};
-use crate::targets::copied;
 use crate::targets::hosts::machine::Machines;
+use crate::targets::upload_cost;
 
 /// The port of NTP (RFC 5905).
 pub(super) const TIME: Port = Port::constant(123);
@@ -54,7 +54,7 @@ impl<'a> TimeServers<'a> {
     /// The addresses that may ask this host for the time.
     pub(super) fn callers(&self, host: &HostName) -> BTreeSet<Ip> {
         match self.servers.contains(host) {
-            true => self.reached(&self.used, host),
+            true => self.reachable_peers(&self.used, host),
             false => BTreeSet::new(),
         }
     }
@@ -68,7 +68,7 @@ impl<'a> TimeServers<'a> {
             let path = format!("etc/chrony/{kind}.d/60-{project}.{kind}");
             (path, file.read_by("the host's clock", cost))
         };
-        let restart = copied("systemctl restart chrony");
+        let restart = upload_cost("systemctl restart chrony");
         let reload = Cost::Reload("chronyc reload sources".to_owned());
         [
             file("conf", self.settings(host), restart),
@@ -85,10 +85,11 @@ impl<'a> TimeServers<'a> {
         out += "# If no outside server is reachable, the hosts agree on a time among themselves.\n\
                 local stratum 10 orphan\n\
                 # The firewall narrows this down to the hosts of the cluster.\n";
-        let own = self.plan.inventory.host_named(host);
+        let host_entry = self.plan.inventory.host_named(host);
         let networks = self.plan.inventory.networks().iter();
-        let joined = networks
-            .filter(|network| own.is_some_and(|own| own.address_on(&network.name).is_some()));
+        let joined = networks.filter(|network| {
+            host_entry.is_some_and(|host_entry| host_entry.address_on(&network.name).is_some())
+        });
         for range in joined.flat_map(Network::ranges) {
             let _ = writeln!(out, "allow {range}");
         }
@@ -100,7 +101,7 @@ impl<'a> TimeServers<'a> {
             "# The time servers of the cluster, for when no outside server is reachable.\n"
                 .to_owned();
         let is_server = self.servers.contains(host);
-        for server in self.reached(&self.servers, host) {
+        for server in self.reachable_peers(&self.servers, host) {
             let _ = match is_server {
                 true => writeln!(out, "peer {server}"),
                 false => writeln!(out, "server {server} iburst"),
@@ -110,15 +111,16 @@ impl<'a> TimeServers<'a> {
     }
 
     /// The others of these hosts, each with its address on a network that it shares with `host`.
-    fn reached(&self, hosts: &BTreeSet<&HostName>, host: &HostName) -> BTreeSet<Ip> {
+    fn reachable_peers(&self, hosts: &BTreeSet<&HostName>, host: &HostName) -> BTreeSet<Ip> {
         let inventory = &self.plan.inventory;
-        let Some(own) = inventory.host_named(host) else {
+        let Some(host_entry) = inventory.host_named(host) else {
             return BTreeSet::new();
         };
         let shared = |other: &HostName| {
             let other = inventory.host_named(other)?;
             let networks = inventory.networks().iter();
-            let mut both = networks.filter(|network| own.address_on(&network.name).is_some());
+            let mut both =
+                networks.filter(|network| host_entry.address_on(&network.name).is_some());
             both.find_map(|network| other.address_on(&network.name))
         };
         let others = hosts.iter().filter(|other| **other != host);

@@ -94,7 +94,7 @@ pub(super) fn names(plan: &Plan) -> Names<'_> {
 
 /// The fixed addresses of members, and the members for which no address is left.
 #[derive(Debug, Default)]
-pub(super) struct Fixed {
+pub(super) struct FixedAddresses {
     pub(super) addresses: BTreeMap<Name, Ip>,
     pub(super) without: Vec<Name>,
 }
@@ -110,8 +110,8 @@ pub(super) fn has_fixed(workload: &Workload) -> bool {
             .any(|member| !member.ports.is_empty())
 }
 
-pub(super) fn fixed(plan: &Plan) -> Fixed {
-    let mut out = Fixed::default();
+pub(super) fn fixed(plan: &Plan) -> FixedAddresses {
+    let mut out = FixedAddresses::default();
     let mut taken = BTreeSet::new();
     let services = Ranges::of(&plan.inventory).services;
     let first = first_fixed(plan);
@@ -150,7 +150,7 @@ fn candidates(services: Cidr, first: u32, name: &Name) -> impl Iterator<Item = I
 
 /// The Service that leads to the member with a role.
 pub(super) fn service_of(group: &Name, role: &Role) -> String {
-    match &role.held {
+    match &role.holder {
         RoleHolder::Lock(lock) => lock.clone(),
         RoleHolder::By(_) | RoleHolder::Following(_) | RoleHolder::All => {
             format!("{group}-{}", role.name)

@@ -14,12 +14,12 @@ use crate::yaml::{Node, map};
 
 /// A kind of route that needs a Service of its own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Special {
+enum BackendKind {
     Grpc,
     Sticky,
 }
 
-impl Special {
+impl BackendKind {
     fn of(route: &Route, port: &PortName) -> Option<Self> {
         match port == Route::GRPC {
             true => Some(Self::Grpc),
@@ -55,23 +55,23 @@ pub(super) fn of(route: &Route) -> Option<Node> {
     let Destination::Group { group, port } = &route.to else {
         return None;
     };
-    let name = Special::of(route, port).map_or_else(|| any(group), |kind| kind.service(group));
+    let name = BackendKind::of(route, port).map_or_else(|| any(group), |kind| kind.service(group));
     let service = map([("name", name)]).with("port", map([("name", port.as_ref())]));
     Some(map([("service", service)]))
 }
 
 /// The names of the Services that a group may get here.
 pub(super) fn service_names(group: &Name) -> [String; 2] {
-    [Special::Grpc, Special::Sticky].map(|kind| kind.service(group))
+    [BackendKind::Grpc, BackendKind::Sticky].map(|kind| kind.service(group))
 }
 
 /// The Services for gRPC and for sticky routes.
 pub(super) fn services(plan: &Plan) -> Vec<Node> {
-    let mut needed: BTreeMap<(&Name, Special), BTreeSet<&PortName>> = BTreeMap::new();
+    let mut needed: BTreeMap<(&Name, BackendKind), BTreeSet<&PortName>> = BTreeMap::new();
     let names = plan.edges.iter().flat_map(|edge| &edge.names);
     for route in names.flat_map(|name| &name.routes) {
         if let Destination::Group { group, port } = &route.to
-            && let Some(kind) = Special::of(route, port)
+            && let Some(kind) = BackendKind::of(route, port)
         {
             needed.entry((group, kind)).or_default().insert(port);
         }

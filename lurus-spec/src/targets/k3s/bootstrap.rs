@@ -17,14 +17,14 @@ use crate::targets::k3s::ranges::{self, Ranges};
 use crate::targets::k3s::topology::{API_PORT, Nodes};
 use crate::targets::k3s::traefik;
 use crate::targets::k3s::{edge, firewall, host_reserves};
-use crate::targets::{copied, nftables};
+use crate::targets::{nftables, upload_cost};
 use crate::yaml::{Node, document, documents, seq};
 
 /// The file with the token that hosts use to join.
 pub(super) const TOKEN: &str = "/etc/rancher/k3s/token";
 
 /// How to make K3S read a changed configuration. Pods keep running meanwhile.
-fn start_again() -> Words {
+fn restart_instructions() -> Words {
     Words::new(
         "one host at a time, servers first: copy the file, run `systemctl restart k3s` (`k3s-agent` on an agent), and wait \
          until the host is `Ready`",
@@ -66,7 +66,10 @@ pub(super) fn files(plan: &Plan) -> Vec<(String, File)> {
             true => server(plan, &nodes, host, ip),
             false => node(&nodes, host, ip),
         };
-        let mut config = with_cost(document(&header, &node), Cost::Procedure(start_again()));
+        let mut config = with_cost(
+            document(&header, &node),
+            Cost::Procedure(restart_instructions()),
+        );
         // Agents do not have this key.
         let danger = Cost::DataDanger(other_address());
         config
@@ -78,7 +81,7 @@ pub(super) fn files(plan: &Plan) -> Vec<(String, File)> {
         let reload = Cost::Reload("nft -f /etc/nftables.conf".to_owned());
         let filter = with_cost(firewall::render(plan, &nodes, host), reload);
         let unit = nftables::unit(plan.identity());
-        let unit = with_cost(unit, copied("systemctl daemon-reload"));
+        let unit = with_cost(unit, upload_cost("systemctl daemon-reload"));
         let unit_path = nftables::unit_path(plan.identity());
         let folder = format!("bootstrap/{}", host.name);
         files.extend([
@@ -114,7 +117,10 @@ fn node(nodes: &Nodes<'_>, host: &Host, ip: Ip) -> Node {
         .with("node-ip", ip.to_string())
         .with_filled("node-label", seq(labels))
         // The remaining memory is for pods. Kubernetes places no pod where its limit does not fit.
-        .with("kubelet-arg", seq(host_reserves::kept_back(nodes, host)))
+        .with(
+            "kubelet-arg",
+            seq(host_reserves::kubelet_reserved(nodes, host)),
+        )
 }
 
 /// All settings after the address of the host must be equal on all servers: K3S refuses a server with different values.

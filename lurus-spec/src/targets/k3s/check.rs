@@ -11,14 +11,14 @@ use crate::targets::k3s::edge::{ENDS, ONCE};
 use crate::targets::k3s::fields::identity;
 use crate::targets::k3s::findings::{omit, origin, unsayable};
 use crate::targets::k3s::ranges::{self, Ranges};
-use crate::targets::k3s::symbols::Filler;
+use crate::targets::k3s::symbols::SymbolResolver;
 use crate::targets::k3s::tls::is_tls;
 use crate::targets::k3s::topology::{IMAGE, Nodes, Release};
 use crate::targets::k3s::{K3s, host_reserves, name, user};
 
 pub(super) const RULES: &[Rule] = &[
-    CANNOT_GIVE,
-    name::TAKEN,
+    UNSUPPORTED,
+    name::NAME_CONFLICT,
     user::KNOWN,
     FOUNDED,
     ONCE,
@@ -30,7 +30,7 @@ pub(super) const RULES: &[Rule] = &[
     super::firewall::EXPOSED,
 ];
 
-pub(super) const CANNOT_GIVE: Rule = Rule {
+pub(super) const UNSUPPORTED: Rule = Rule {
     code: "L0903",
     ensures: "Ensure a K3S pod can have what its member needs.",
     explain: "\
@@ -43,7 +43,7 @@ directories of the host, but have no data, no secrets and no connections of thei
 Leave such a component out of a cluster that is written for `k3s`, or describe it differently there: for example, use two
 components with one member each instead of one with two, or a numeric user for an image.",
     source: "Kubernetes: StatefulSet, Pod Security Standards (`restricted`), safe sysctls",
-    check: Check::Planned(cannot_give),
+    check: Check::Planned(check_unsupported),
 };
 
 const FOUNDED: Rule = Rule {
@@ -73,26 +73,26 @@ const SAFE_SETTINGS: &[&str] = &[
     "net.ipv4.tcp_syncookies",
 ];
 
-fn cannot_give(plan: &Plan, report: &mut Report) {
+fn check_unsupported(plan: &Plan, report: &mut Report) {
     let target = K3s.name();
-    let filler = Filler::of(plan);
+    let filler = SymbolResolver::of(plan);
     for workload in &plan.workloads {
         let Some(origin) = origin(workload) else {
             continue;
         };
         for (what, help) in missing(&filler, workload) {
             let title = format!("on `{target}`, `{}` cannot have {what}", workload.name);
-            let finding = CANNOT_GIVE.error(title).primary(origin.clone(), "needs it");
+            let finding = UNSUPPORTED.error(title).primary(origin.clone(), "needs it");
             report.push(finding.help(help));
         }
     }
 }
 
 /// The needs of a workload that a pod cannot meet, each with a help text.
-fn missing(filler: &Filler<'_>, workload: &Workload) -> Vec<(String, String)> {
+fn missing(filler: &SymbolResolver<'_>, workload: &Workload) -> Vec<(String, String)> {
     let mut refused = Vec::new();
     if workload.is_of_hosts() {
-        refused.extend(beside_hosts(filler, workload));
+        refused.extend(host_agent_problems(filler, workload));
     } else {
         let paths = workload.host_paths.iter();
         refused.extend(paths.map(|path| format!("the host directory {}", path.path)));
@@ -139,7 +139,7 @@ fn missing(filler: &Filler<'_>, workload: &Workload) -> Vec<(String, String)> {
 }
 
 /// The needs of per-host agents that cannot be met: their namespace contains nothing else, and they use the host's network.
-fn beside_hosts(filler: &Filler<'_>, workload: &Workload) -> Vec<String> {
+fn host_agent_problems(filler: &SymbolResolver<'_>, workload: &Workload) -> Vec<String> {
     let mut refused = Vec::new();
     let mut refuse = |is: bool, what: &str| refused.extend(is.then(|| what.to_owned()));
     let mut flows = filler.plan.flows.iter();

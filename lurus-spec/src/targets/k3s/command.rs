@@ -4,12 +4,12 @@
 
 use std::cell::LazyCell;
 
-use crate::plan::{Act, Kind, Member, Plan, Text, Workload};
+use crate::plan::{Kind, Member, MemberAction, Plan, Text, Workload};
 use crate::targets::access::{Access, input, tail};
 use crate::targets::k3s::address::{is_deployment, namespace_of, pod};
 use crate::targets::k3s::fields::{HOST_FIELD, MEMBER};
-use crate::targets::k3s::part::{Part, parts};
-use crate::targets::k3s::symbols::Filler;
+use crate::targets::k3s::part::{PodSet, parts};
+use crate::targets::k3s::symbols::SymbolResolver;
 use crate::targets::k3s::{K3s, script};
 use crate::targets::shell;
 
@@ -18,9 +18,9 @@ pub(super) fn command(
     plan: &Plan,
     workload: &Workload,
     member: &Member,
-    act: &Act,
+    act: &MemberAction,
 ) -> Option<String> {
-    let line = |words: &[&str]| kubectl(plan, workload, words);
+    let line = |args: &[&str]| kubectl(plan, workload, args);
     let group = label(workload);
     let on_host = format!("{HOST_FIELD}={}", member.host);
     let of_host = ["-l", &group, "--field-selector", &on_host];
@@ -32,41 +32,46 @@ pub(super) fn command(
     let count = [workload.members.len().to_string()];
     let on_instance = |action| script::call_instance(plan, action, &name, &count);
     match (act, &workload.kind) {
-        (Act::Restart, _) if is_instance => Some(on_instance("restart")),
-        (Act::Stop, _) if is_instance => Some(on_instance("stop")),
-        (Act::Start, _) if is_instance => Some(on_instance("start")),
-        (Act::Erase | Act::Instead(_), _) if is_instance => None,
-        (Act::Run(words), Kind::Service) => {
+        (MemberAction::Restart, _) if is_instance => Some(on_instance("restart")),
+        (MemberAction::Stop, _) if is_instance => Some(on_instance("stop")),
+        (MemberAction::Start, _) if is_instance => Some(on_instance("start")),
+        (MemberAction::Erase | MemberAction::Instead(_), _) if is_instance => None,
+        (MemberAction::Run(args), Kind::Service) => {
             // Some commands read a file or a secret.
             let exec = line(&["exec", "-i"]);
-            let words = Vec::from_iter(words.iter().map(|word| Text::from(word.as_str())));
-            let words = filled(plan, workload, member, &words);
-            Some(format!("{exec} {pod} -- {}", shell::line(words)))
+            let args = Vec::from_iter(args.iter().map(|word| Text::from(word.as_str())));
+            let args = filled(plan, workload, member, &args);
+            Some(format!("{exec} {pod} -- {}", shell::line(args)))
         }
-        (Act::Logs, Kind::Service) => {
+        (MemberAction::Logs, Kind::Service) => {
             let logs = line(&["logs", "--tail", "50"]);
             Some(format!("{logs} {pod}"))
         }
-        (Act::Logs, Kind::Task { .. } | Kind::Scheduled(_)) => {
+        (MemberAction::Logs, Kind::Task { .. } | Kind::Scheduled(_)) => {
             Some(line(&["logs", "--tail", "50", "-l", &group]))
         }
-        (Act::Restart, Kind::Service) if member.of_host => {
+        (MemberAction::Restart, Kind::Service) if member.of_host => {
             Some(line(&[&["delete", "pod"], &of_host[..]].concat()))
         }
-        (Act::Restart, Kind::Service) if is_first => {
+        (MemberAction::Restart, Kind::Service) if is_first => {
             let restart = line(&["rollout", "restart", &pod]);
             let wait = line(&["rollout", "status", "--timeout=15m", &pod]);
             Some(format!("{restart}\n{wait}"))
         }
-        (Act::Restart, Kind::Service) => Some(on_member("restart")),
-        (Act::Repeat, Kind::Task { .. }) => Some(repeat(plan, workload, &[])),
-        (Act::Repeat, Kind::Scheduled(_)) => {
+        (MemberAction::Restart, Kind::Service) => Some(on_member("restart")),
+        (MemberAction::Repeat, Kind::Task { .. }) => Some(repeat(plan, workload, &[])),
+        (MemberAction::Repeat, Kind::Scheduled(_)) => {
             let job = format!("cronjob/{}", workload.name);
             Some(script::call(plan, "run", &job, &[]))
         }
-        (Act::LastRun, Kind::Scheduled(_)) => Some(line(&["get", "cronjob,job", "-l", &group])),
-        (Act::Pause | Act::Resume, Kind::Scheduled(_)) => {
-            let suspend = format!("{{\"spec\":{{\"suspend\":{}}}}}", act == &Act::Pause);
+        (MemberAction::LastRun, Kind::Scheduled(_)) => {
+            Some(line(&["get", "cronjob,job", "-l", &group]))
+        }
+        (MemberAction::Pause | MemberAction::Resume, Kind::Scheduled(_)) => {
+            let suspend = format!(
+                "{{\"spec\":{{\"suspend\":{}}}}}",
+                act == &MemberAction::Pause
+            );
             Some(line(&[
                 "patch",
                 "cronjob",
@@ -75,65 +80,83 @@ pub(super) fn command(
                 &suspend,
             ]))
         }
-        (Act::Visit(port), Kind::Service) => {
+        (MemberAction::Visit(port), Kind::Service) => {
             let number = member.port(port)?.to_string();
             Some(format!("{} {number}", K3s::forward(plan, workload, member)))
         }
-        (Act::GiveUp, Kind::Scheduled(_)) => Some(K3s::give_up(plan, workload, "HOST")),
+        (MemberAction::GiveUp, Kind::Scheduled(_)) => Some(K3s::give_up(plan, workload, "HOST")),
         // Each host always has its agent.
-        (Act::Stop | Act::Start | Act::Erase | Act::Instead(_), Kind::Service)
-            if member.of_host =>
-        {
-            None
-        }
+        (
+            MemberAction::Stop
+            | MemberAction::Start
+            | MemberAction::Erase
+            | MemberAction::Instead(_),
+            Kind::Service,
+        ) if member.of_host => None,
         // The only pod of a Deployment, which has no data.
-        (Act::Stop, Kind::Service) if is_first => {
-            let own = format!("{}={name}", plan.identity().mark(MEMBER));
+        (MemberAction::Stop, Kind::Service) if is_first => {
+            let member_label = format!("{}={name}", plan.identity().mark(MEMBER));
             let stop = line(&["scale", "--replicas=0", &pod]);
-            let wait = line(&["wait", "--for=delete", "--timeout=5m", "pod", "-l", &own]);
+            let wait = line(&[
+                "wait",
+                "--for=delete",
+                "--timeout=5m",
+                "pod",
+                "-l",
+                &member_label,
+            ]);
             Some(format!("{stop}\n{wait}"))
         }
-        (Act::Start, Kind::Service) if is_first => Some(line(&["scale", "--replicas=1", &pod])),
-        (Act::Erase | Act::Instead(_), Kind::Service) if is_first => None,
-        (Act::Stop, Kind::Service) => Some(on_member("stop")),
-        (Act::Start, Kind::Service) => Some(on_member("start")),
-        (Act::Erase, Kind::Service) => Some(on_member("erase")),
-        (Act::Instead(words), Kind::Service) => {
-            let words = filled(plan, workload, member, words);
-            Some(script::call(plan, "instead", &pod, &words))
+        (MemberAction::Start, Kind::Service) if is_first => {
+            Some(line(&["scale", "--replicas=1", &pod]))
         }
-        (Act::Instead(words), Kind::Scheduled(_)) => {
-            let words = filled(plan, workload, member, words);
+        (MemberAction::Erase | MemberAction::Instead(_), Kind::Service) if is_first => None,
+        (MemberAction::Stop, Kind::Service) => Some(on_member("stop")),
+        (MemberAction::Start, Kind::Service) => Some(on_member("start")),
+        (MemberAction::Erase, Kind::Service) => Some(on_member("erase")),
+        (MemberAction::Instead(args), Kind::Service) => {
+            let args = filled(plan, workload, member, args);
+            Some(script::call(plan, "instead", &pod, &args))
+        }
+        (MemberAction::Instead(args), Kind::Scheduled(_)) => {
+            let args = filled(plan, workload, member, args);
             let job = format!("cronjob/{}", workload.name);
-            Some(script::call(plan, "instead", &job, &words))
+            Some(script::call(plan, "instead", &job, &args))
         }
-        (Act::Forget, _) => {
+        (MemberAction::Forget, _) => {
             let election = workload.election.as_ref()?;
             let records = std::iter::once(&election.lock).chain(&election.records);
             let records = records.map(String::as_str);
             let delete = ["delete", "--ignore-not-found", "endpoints"].into_iter();
-            let words: Vec<&str> = delete.chain(records).collect();
-            Some(line(&words))
+            let args: Vec<&str> = delete.chain(records).collect();
+            Some(line(&args))
         }
-        // `Act::Repeat` runs a task. Nothing in the plan runs directly on a host.
+        // `MemberAction::Repeat` runs a task. Nothing in the plan runs directly on a host.
         (
-            Act::Run(_) | Act::Restart | Act::Stop | Act::Start | Act::Erase,
+            MemberAction::Run(_)
+            | MemberAction::Restart
+            | MemberAction::Stop
+            | MemberAction::Start
+            | MemberAction::Erase,
             Kind::Task { .. } | Kind::Scheduled(_),
         )
         | (
-            Act::LastRun | Act::Pause | Act::Resume | Act::GiveUp,
+            MemberAction::LastRun
+            | MemberAction::Pause
+            | MemberAction::Resume
+            | MemberAction::GiveUp,
             Kind::Service | Kind::Task { .. },
         )
-        | (Act::Instead(_), Kind::Task { .. })
-        | (Act::Visit(_), Kind::Task { .. } | Kind::Scheduled(_))
-        | (Act::Repeat, Kind::Service)
-        | (Act::OnHost(_), _) => None,
+        | (MemberAction::Instead(_), Kind::Task { .. })
+        | (MemberAction::Visit(_), Kind::Task { .. } | Kind::Scheduled(_))
+        | (MemberAction::Repeat, Kind::Service)
+        | (MemberAction::OnHost(_), _) => None,
     }
 }
 
 /// Whether a member is the only pod of a Deployment.
 fn is_first(workload: &Workload, member: &Member) -> bool {
-    member.index == 1 && parts(workload).contains(&Part::First)
+    member.index == 1 && parts(workload).contains(&PodSet::First)
 }
 
 /// The command that reads the log of a member or runs something in it; `None` for a command in a task.
@@ -153,9 +176,12 @@ pub(super) fn access(
         Access::Log { lines, follow } => {
             Some(format!("{kubectl} logs {} {pod}", tail(lines, follow)))
         }
-        Access::Exec { words, terminal } => is_service.then(|| {
-            let words = shell::line(filled(plan, workload, member, words));
-            format!("{kubectl} exec {} {pod} -- {words}", input(terminal))
+        Access::Exec {
+            argv: args,
+            terminal,
+        } => is_service.then(|| {
+            let args = shell::line(filled(plan, workload, member, args));
+            format!("{kubectl} exec {} {pod} -- {args}", input(terminal))
         }),
         // Fails if the node does not answer, or the container has not started.
         Access::Probe => is_service.then(|| format!("{kubectl} logs --tail 0 {pod}")),
@@ -163,9 +189,9 @@ pub(super) fn access(
 }
 
 /// `kubectl` with these words, in the namespace of a group.
-fn kubectl(plan: &Plan, workload: &Workload, words: &[&str]) -> String {
+fn kubectl(plan: &Plan, workload: &Workload, args: &[&str]) -> String {
     let namespace = namespace_of(plan.identity(), workload);
-    shell::line(["kubectl", "-n", &namespace].iter().chain(words))
+    shell::line(["kubectl", "-n", &namespace].iter().chain(args))
 }
 
 fn label(workload: &Workload) -> String {
@@ -201,7 +227,7 @@ fn reference(plan: &Plan, workload: &Workload, member: &Member) -> String {
 /// The lines that run a task again. `only` are the options that select what is applied.
 fn repeat(plan: &Plan, workload: &Workload, only: &[&str]) -> String {
     let (group, path) = (label(workload), format!("generated/{}/k3s", plan.folder));
-    let line = |words: &[&str]| kubectl(plan, workload, &[words, &["-l", group.as_str()]].concat());
+    let line = |args: &[&str]| kubectl(plan, workload, &[args, &["-l", group.as_str()]].concat());
     [
         line(&["delete", "job"]),
         shell::line([&["kubectl", "apply"][..], only, &["-k", path.as_str()]].concat()),
@@ -222,8 +248,8 @@ impl K3s {
         let unfinished = "--field-selector=status.successful=0";
         let delete = ["delete", "job", "--cascade=foreground", "--timeout=5m"];
         let group = label(workload);
-        let words = [&delete[..], &["-l", &group, unfinished]].concat();
-        kubectl(plan, workload, &words)
+        let args = [&delete[..], &["-l", &group, unfinished]].concat();
+        kubectl(plan, workload, &args)
     }
 
     /// The command that forwards ports of a member to this machine, without the ports.
@@ -254,11 +280,10 @@ pub(super) fn filled(
     plan: &Plan,
     workload: &Workload,
     member: &Member,
-    words: &[Text],
+    args: &[Text],
 ) -> Vec<String> {
-    let filler = LazyCell::new(|| Filler::of(plan));
-    let words = words.iter();
-    words
-        .map(|word| word.resolve(|symbol| filler.in_file(workload, member, symbol)))
+    let filler = LazyCell::new(|| SymbolResolver::of(plan));
+    let args = args.iter();
+    args.map(|word| word.resolve(|symbol| filler.in_file(workload, member, symbol)))
         .collect()
 }

@@ -6,12 +6,12 @@
 
 use crate::file_tree::digest;
 use crate::literal::Duration;
-use crate::plan::{Kind, Plan, Runs, Workload};
+use crate::plan::{Kind, Plan, TaskRuns, Workload};
 use crate::targets::k3s::address::{is_deployment, pod};
 use crate::targets::k3s::deployment::deployment;
 use crate::targets::k3s::fields::{int, whole_seconds};
 use crate::targets::k3s::metadata::{head, labels, named_of_group, of_group, selected, selector};
-use crate::targets::k3s::part::{PART, Part};
+use crate::targets::k3s::part::{PART, PodSet};
 use crate::targets::k3s::pod::Template;
 use crate::targets::k3s::storage::claimed;
 use crate::yaml::{Node, map, seq};
@@ -23,8 +23,8 @@ pub(super) fn controller(plan: &Plan, template: &Template<'_>) -> Node {
         (Kind::Scheduled(runs), _) => cron_job(plan, template, runs),
         (Kind::Service, _) if workload.is_of_hosts() => daemon_set(plan, template),
         (Kind::Service, _) if is_deployment(plan, workload) => deployment(plan, template),
-        (Kind::Service, Part::First) => first(plan, template),
-        (Kind::Service, Part::Whole | Part::Others) => stateful_set(plan, template),
+        (Kind::Service, PodSet::First) => first(plan, template),
+        (Kind::Service, PodSet::All | PodSet::Others) => stateful_set(plan, template),
     }
 }
 
@@ -93,21 +93,21 @@ fn job(plan: &Plan, template: &Template<'_>) -> Node {
 }
 
 /// How late a run may begin if it could not start on time. After that it is skipped.
-const LATE: Duration = Duration::minutes(60);
+const STARTING_DEADLINE: Duration = Duration::minutes(60);
 
 /// The CronJob of a scheduled task. It may be changed: the next run uses the change.
-fn cron_job(plan: &Plan, template: &Template<'_>, runs: &Runs) -> Node {
+fn cron_job(plan: &Plan, template: &Template<'_>, runs: &TaskRuns) -> Node {
     let schedule = &runs.schedule;
     let workload = template.workload;
     let job = map([
         // A failed run is not retried, because it is unknown how far it came.
         ("backoffLimit", Node::Int(0)),
-        ("activeDeadlineSeconds", whole_seconds(runs.longest)),
+        ("activeDeadlineSeconds", whole_seconds(runs.timeout)),
         ("template", template.node()),
     ]);
     let labels = map([("labels", labels(plan, workload))]);
     let job = map([("metadata", labels), ("spec", job)]);
-    let late = schedule.shortest_pause().min(LATE);
+    let late = schedule.shortest_pause().min(STARTING_DEADLINE);
     let spec = map([
         ("schedule", Node::str(schedule.cron())),
         ("timeZone", Node::str(schedule.zone())),

@@ -1,7 +1,7 @@
 //! Paths that the edge refuses. An Ingress cannot answer by itself, so they get one of their own, which admits no client.
 
 use crate::component::Rule;
-use crate::plan::ambiguous_paths::{self, Spellings};
+use crate::plan::ambiguous_paths::{self, AmbiguousPaths};
 use crate::plan::{DeniedPath, Edge, Plan, ServedName};
 use crate::report::Report;
 use crate::yaml::{Node, map, seq};
@@ -23,7 +23,7 @@ pub(super) fn paths(plan: &Plan, name: &ServedName) -> Vec<String> {
         return Vec::new();
     }
     let denied = of(plan, name);
-    let mut spellings = Spellings::of([]);
+    let mut spellings = AmbiguousPaths::of([]);
     for path in denied {
         spellings.deny(path);
     }
@@ -42,7 +42,7 @@ pub(super) fn check(rule: &Rule, plan: &Plan, edge: &Edge, report: &mut Report) 
             let refusing = of(plan, name).iter().find_map(|denied| {
                 let (DeniedPath::Exact(path) | DeniedPath::Prefix(path)) = denied;
                 let is_exact = matches!(denied, DeniedPath::Exact(_));
-                let among = ambiguous_paths::routes_among_spellings(path, is_exact, &[&route.path]);
+                let among = ambiguous_paths::ambiguous_routes(path, is_exact, &[&route.path]);
                 (!among.is_empty()).then_some(path)
             });
             report.extend(refusing.map(|path| {

@@ -35,7 +35,11 @@ pub(super) fn deployment(plan: &Plan, template: &Template<'_>) -> Node {
 /// Labels the listed pods of Deployments with their members, in the order in which `instance.sh` counts them.
 pub fn number_pods(plan: &Plan, listed: &mut [Value]) {
     let label = plan.identity().mark(MEMBER);
-    for group in plan.workloads.iter().filter(|own| is_deployment(plan, own)) {
+    for group in plan
+        .workloads
+        .iter()
+        .filter(|workload| is_deployment(plan, workload))
+    {
         let mut pods = Vec::from_iter(listed.iter_mut().filter(|object| {
             object["kind"] == "Pod"
                 && object["metadata"]["labels"]["app.kubernetes.io/name"] == group.name.as_str()
@@ -45,11 +49,11 @@ pub fn number_pods(plan: &Plan, listed: &mut [Value]) {
                     Some("Failed" | "Succeeded")
                 )
         }));
-        pods.sort_by_cached_key(|own| {
-            ["creationTimestamp", "name"].map(|key| own["metadata"][key].to_string())
+        pods.sort_by_cached_key(|workload| {
+            ["creationTimestamp", "name"].map(|key| workload["metadata"][key].to_string())
         });
-        for (own, member) in pods.into_iter().zip(&group.members) {
-            own["metadata"]["labels"][&label] = pod(group, member).into();
+        for (workload, member) in pods.into_iter().zip(&group.members) {
+            workload["metadata"]["labels"][&label] = pod(group, member).into();
         }
     }
 }

@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 
 use crate::file_tree::TextImpact;
 use crate::plan::{ConfigDir, ConfigFile, Member, Symbol, Workload};
-use crate::targets::file_content::written;
+use crate::targets::file_content::render_file;
 use crate::targets::k3s::address::pod;
-use crate::targets::k3s::symbols::Filler;
+use crate::targets::k3s::symbols::SymbolResolver;
 
 /// The folder of a member among files that differ from member to member.
-pub(super) fn own_folder(workload: &Workload, member: &Member) -> String {
+pub(super) fn member_folder(workload: &Workload, member: &Member) -> String {
     if member.of_host {
         member.host.to_string()
     } else {
@@ -53,7 +53,7 @@ fn escaped(key: &str) -> String {
 
 /// The files of a directory that its members read, as the template of a group mounts them; their texts go to `data`.
 pub(super) fn directory<'a>(
-    filler: &Filler<'_>,
+    filler: &SymbolResolver<'_>,
     workload: &Workload,
     dir: &'a ConfigDir,
     data: &mut BTreeMap<String, String>,
@@ -64,13 +64,13 @@ pub(super) fn directory<'a>(
         .map(|file| {
             // Without placeholders, the text is equal for all members.
             let members = &workload.members[..];
-            let readers = match file.body.has_holes() {
+            let readers = match file.body.has_placeholders() {
                 true => members,
                 false => members.get(..1).unwrap_or_default(),
             };
             let read = readers.iter().map(|member| {
                 let fill = |symbol: &Symbol| filler.in_file(workload, member, symbol);
-                written(&filler.plan.cluster, &file.body, fill)
+                render_file(&filler.plan.cluster, &file.body, fill)
             });
             read.collect()
         })
@@ -88,7 +88,7 @@ pub(super) fn directory<'a>(
             data.extend(texts.into_iter().next().map(|text| (key.clone(), text)));
             if of_member {
                 for member in &workload.members {
-                    let path = format!("{}/{name}", own_folder(workload, member));
+                    let path = format!("{}/{name}", member_folder(workload, member));
                     items.insert(path, key.clone());
                 }
             } else {
@@ -97,7 +97,7 @@ pub(super) fn directory<'a>(
             continue;
         }
         for (member, text) in workload.members.iter().zip(texts) {
-            let own = own_folder(workload, member);
+            let own = member_folder(workload, member);
             let key = escaped(&format!("{own}.{folder}.{name}"));
             items.insert(format!("{own}/{name}"), key.clone());
             files.insert(key.clone(), file);

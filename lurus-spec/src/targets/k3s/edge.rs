@@ -21,7 +21,7 @@ use crate::report::{Origin, Report};
 use crate::targets::k3s::address::namespace;
 use crate::targets::k3s::fields::{certificate, int, on_hosts};
 use crate::targets::k3s::metadata::head;
-use crate::targets::k3s::traefik::{ANNOTATION, CONTROLLER, SPACE, serves_plain};
+use crate::targets::k3s::traefik::{ANNOTATION, CONTROLLER, SPACE, serves_plaintext};
 use crate::targets::k3s::{K3s, acme, backend, denied, middleware};
 use crate::targets::numbers::seconds;
 use crate::yaml::{Node, map, seq};
@@ -53,7 +53,7 @@ backend. Sticky sessions use a cookie here, so they do not work for gRPC.
 
 Route these requests to a component of the cluster that answers or forwards them, or leave the route out.",
     source: "Kubernetes: IngressBackend; `providers.kubernetesIngress.allowExternalNameServices` of Traefik, off by default",
-    check: Check::Planned(ends),
+    check: Check::Planned(check_destinations),
 };
 
 /// The Ingress of each name, and the Services that only they use.
@@ -65,7 +65,7 @@ pub(super) fn objects(plan: &Plan) -> Vec<Node> {
             let denied = denied::paths(plan, name);
             for is_tls in [true, false] {
                 objects.push(ingress(plan, edge, name, is_tls, &[]));
-                if !denied.is_empty() && (is_tls || serves_plain(edge)) {
+                if !denied.is_empty() && (is_tls || serves_plaintext(edge)) {
                     objects.push(ingress(plan, edge, name, is_tls, &denied));
                 }
             }
@@ -174,20 +174,23 @@ fn values(plan: &Plan, first: &Edge) -> Node {
     let drain = drains.max().unwrap_or(first.drain);
     let names = plan.edges.iter().flat_map(|edge| &edge.names);
     let routes = names.flat_map(|name| &name.routes);
-    let patience = routes.map(|route| route.patience).max().unwrap_or(drain);
-    let patience = seconds(patience);
+    let timeout = routes
+        .map(|route| route.idle_timeout)
+        .max()
+        .unwrap_or(drain);
+    let timeout = seconds(timeout);
     let here = hosts(plan).into_iter().map(HostName::as_str);
     let required = "requiredDuringSchedulingIgnoredDuringExecution";
     let affinity = map([(required, on_hosts(here))]);
     let port = |port: Port| map([("exposedPort", port)]);
     let serving = ["websecure"]
         .into_iter()
-        .chain(serves_plain(first).then_some("web"));
+        .chain(serves_plaintext(first).then_some("web"));
     let timeouts = serving.flat_map(|entry_point| {
         let transport = format!("--entryPoints.{entry_point}.transport");
         [
             // The limit for a whole request with its body. The default of one minute would cut off longer uploads.
-            format!("{transport}.respondingTimeouts.readTimeout={patience}"),
+            format!("{transport}.respondingTimeouts.readTimeout={timeout}"),
             format!("{transport}.lifeCycle.graceTimeOut={}", seconds(drain)),
         ]
     });
@@ -342,7 +345,7 @@ fn inexpressible(edge: &Edge, report: &mut Report) {
 }
 
 /// Finds routes whose destination an Ingress cannot name.
-pub(super) fn ends(plan: &Plan, report: &mut Report) {
+pub(super) fn check_destinations(plan: &Plan, report: &mut Report) {
     let target = K3s.name();
     for edge in &plan.edges {
         inexpressible(edge, report);
@@ -355,11 +358,11 @@ pub(super) fn ends(plan: &Plan, report: &mut Report) {
                     format!("`{group}` has no port `{port}`"),
                     "route them to a port that exists",
                 ),
-                Destination::Outside(remote) => (
+                Destination::External(remote) => (
                     format!("{remote} is outside the cluster"),
                     "route them to a component of the cluster that forwards them",
                 ),
-                Destination::Nobody(component) => (
+                Destination::Unrouted(component) => (
                     format!("`{component}` does not answer them on this target"),
                     "route them to a component that exists on this target",
                 ),
@@ -394,7 +397,10 @@ pub(super) fn assets(plan: &Plan, report: &mut Report) {
         }
         let names = edge.names.iter();
         let details = names.filter_map(|name| plan.served.get(&name.name));
-        for (option, origin) in details.clone().flat_map(|details| &details.own_settings) {
+        for (option, origin) in details
+            .clone()
+            .flat_map(|details| &details.proxy_only_settings)
+        {
             report.push(
                 ENDS.error(format!("`{}` does not support `.{option}`", K3s.name()))
                     .primary(origin.clone(), "the ingress controller would ignore it")

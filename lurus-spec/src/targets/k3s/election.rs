@@ -42,7 +42,7 @@ pub(super) fn service_names(workload: &Workload) -> Vec<String> {
         let led = workload
             .roles
             .iter()
-            .any(|role| role.held == RoleHolder::Lock(election.lock.clone()));
+            .any(|role| role.holder == RoleHolder::Lock(election.lock.clone()));
         let lock = (!led).then_some(&election.lock);
         election.records.iter().chain(lock)
     });
@@ -56,7 +56,12 @@ pub(super) fn service_names(workload: &Workload) -> Vec<String> {
 pub(super) fn services(plan: &Plan, workload: &Workload) -> Vec<Node> {
     let roles = workload.roles.iter();
     let mut specs: Vec<(String, Node)> = roles
-        .map(|role| (service_of(&workload.name, role), led(plan, workload, role)))
+        .map(|role| {
+            (
+                service_of(&workload.name, role),
+                role_service_spec(plan, workload, role),
+            )
+        })
         .collect();
     for name in service_names(workload) {
         if !specs.iter().any(|(known, _)| *known == name) {
@@ -70,7 +75,7 @@ pub(super) fn services(plan: &Plan, workload: &Workload) -> Vec<Node> {
 }
 
 /// The ports of a role's Service, and the selector of its pods.
-fn led(plan: &Plan, workload: &Workload, role: &Role) -> Node {
+fn role_service_spec(plan: &Plan, workload: &Workload, role: &Role) -> Node {
     let first = workload.members.first();
     let number = first.and_then(|member| member.port(&role.port));
     let number = number.map_or(Node::Null, Node::from);
@@ -79,7 +84,7 @@ fn led(plan: &Plan, workload: &Workload, role: &Role) -> Node {
         seq([port.with("targetPort", target)])
     };
     let members = selected(plan, &workload.name);
-    let selector = match &role.held {
+    let selector = match &role.holder {
         // No selector: the member that holds the lock writes its own address.
         RoleHolder::Lock(_) => return map([("ports", ports(number.clone()))]),
         RoleHolder::By(name) => {
@@ -105,7 +110,7 @@ pub(super) fn marks(
 
 /// The rights of the members of an election: to see each other and the objects of the election, to change these objects, and to
 /// label their own pods. They may also read the addresses of the API, so that they know all of its servers when one is lost.
-pub(super) fn rights(plan: &Plan, workload: &Workload, election: &Election) -> Vec<Node> {
+pub(super) fn rbac(plan: &Plan, workload: &Workload, election: &Election) -> Vec<Node> {
     let space = namespace(plan.identity());
     let rule = |resource: &str, names: Vec<String>, verbs: &[&str]| {
         map([("apiGroups", seq([""])), ("resources", seq([resource]))])
@@ -116,7 +121,7 @@ pub(super) fn rights(plan: &Plan, workload: &Workload, election: &Election) -> V
     let kept: Vec<String> = kept.cloned().collect();
     let pods = workload.members.iter();
     let pods: Vec<String> = pods.map(|member: &Member| pod(workload, member)).collect();
-    let own = seq([
+    let other_workload = seq([
         // Kubernetes cannot limit `create`, `list` and `watch` to objects with certain names.
         rule("endpoints", Vec::new(), &["create", "list", "watch"]),
         rule("endpoints", kept, &["get", "patch"]),
@@ -139,7 +144,7 @@ pub(super) fn rights(plan: &Plan, workload: &Workload, election: &Election) -> V
     let beside_api = |kind: &str| in_space(version, kind, API_SPACE, plan, workload, &elsewhere);
     let binding = of_group(version, "RoleBinding", plan, workload);
     vec![
-        of_group(version, "Role", plan, workload).with("rules", own),
+        of_group(version, "Role", plan, workload).with("rules", other_workload),
         bound(binding, group),
         beside_api("Role").with("rules", api),
         bound(beside_api("RoleBinding"), &elsewhere),

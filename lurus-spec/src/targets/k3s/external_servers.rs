@@ -37,11 +37,11 @@ const DEFAULT_PORTS: &[(&[&str], u16)] = &[
 const DOCUMENTS: &[&str] = &[".html", ".htm", ".css", ".svg", ".md"];
 
 /// Stands for an address of the cluster or a secret. No host name has it.
-const HOLE: &str = "~";
+const PLACEHOLDER: &str = "~";
 
 /// Each server, with the first place that names it: ``the variable `MAIL_URL` ``.
-pub(super) fn given_servers(service: &Workload) -> BTreeMap<Server, String> {
-    let plain = |text: &Text| text.resolve(|_| HOLE.to_owned());
+pub(super) fn external_servers(service: &Workload) -> BTreeMap<Server, String> {
+    let plain = |text: &Text| text.resolve(|_| PLACEHOLDER.to_owned());
     let env = service.env.iter();
     let env: BTreeMap<&str, String> = env
         .map(|(name, text)| (name.as_str(), plain(text)))
@@ -74,7 +74,7 @@ fn in_file(file: &ConfigFile) -> Vec<Server> {
         return Vec::new();
     }
     let mut text = String::new();
-    file.body.fill(&mut text, &|_| HOLE.to_owned());
+    file.body.fill(&mut text, &|_| PLACEHOLDER.to_owned());
     let settings = text.lines().map(str::trim_start).filter(|line| {
         let is_comment = ["#", "//", ";", "<!"].iter().any(|it| line.starts_with(it));
         let is_identifier = ["xmlns", "$schema", "schemaLocation"]

@@ -6,7 +6,7 @@ use crate::localization::listed;
 use crate::plan::{Plan, Workload};
 use crate::report::Report;
 use crate::targets::k3s::address;
-use crate::targets::k3s::external_servers::{Server, given_servers};
+use crate::targets::k3s::external_servers::{Server, external_servers};
 use crate::targets::k3s::findings::origin;
 
 pub(super) const CLIENT_ADDRESSES: Rule = Rule {
@@ -74,12 +74,12 @@ fn outgoing_calls(plan: &Plan, report: &mut Report) {
     for service in plan
         .workloads
         .iter()
-        .filter(|own| own.connections.is_some())
+        .filter(|workload| workload.connections.is_some())
     {
         let (name, Some(origin)) = (&service.name, origin(service)) else {
             continue;
         };
-        let mut blocked = given_servers(service);
+        let mut blocked = external_servers(service);
         blocked.retain(|server, _| is_outside(plan, server) && !is_allowed(plan, service, server));
         if !blocked.is_empty() {
             let title = match blocked.len() {
@@ -114,27 +114,31 @@ fn outgoing_calls(plan: &Plan, report: &mut Report) {
 fn is_outside(plan: &Plan, server: &Server) -> bool {
     let mut served = plan.edges.iter().flat_map(|edge| &edge.names);
     !server.host.ends_with(super::address::DOMAIN)
-        && served.all(|own| own.name.as_str() != server.host)
+        && served.all(|item| item.name.as_str() != server.host)
 }
 
 /// As the network policy decides: a name opens its port for all addresses. Which network a name is in is not known here.
 fn is_allowed(plan: &Plan, service: &Workload, server: &Server) -> bool {
     let address: Option<Ip> = server.host.parse().ok();
     let (mut names, mut networks) = (plan.egress.iter(), plan.egress_networks.iter());
-    names.any(|own| own.from == service.name && own.to.port == server.port)
-        || networks.any(|own| {
-            own.from == service.name
-                && own.port == server.port
-                && address.is_none_or(|address| own.to.contains(address))
+    names.any(|egress| egress.from == service.name && egress.to.port == server.port)
+        || networks.any(|egress| {
+            egress.from == service.name
+                && egress.port == server.port
+                && address.is_none_or(|address| egress.to.contains(address))
         })
 }
 
 /// A third-party secret of a service that may call nothing, as a label.
 fn unused_secret(plan: &Plan, service: &Workload) -> Option<String> {
     let name = &service.name;
-    let may_call = plan.egress.iter().any(|own| own.from == *name)
-        || plan.egress_networks.iter().any(|own| own.from == *name);
-    let mut given = plan.secrets.iter().filter(|secret| secret.given.is_some());
-    let secret = given.find(|secret| service.secrets().any(|(own, _)| *own == secret.name))?;
+    let may_call = plan.egress.iter().any(|egress| egress.from == *name)
+        || plan
+            .egress_networks
+            .iter()
+            .any(|egress| egress.from == *name);
+    let mut provided_secrets = plan.secrets.iter().filter(|secret| secret.given.is_some());
+    let secret = provided_secrets
+        .find(|secret| service.secrets().any(|(egress, _)| *egress == secret.name))?;
     (!may_call).then(|| format!("has the third-party secret `{}`", secret.name))
 }

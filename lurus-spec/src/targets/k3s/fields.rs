@@ -17,7 +17,7 @@ pub(super) fn certificate(name: &Name) -> String {
 
 /// The share of a processor that a member has when its host is busy. Kubernetes places no pod on a host whose processors are
 /// promised already, so the numbers are small: what counts is their proportion.
-pub(super) const LEAST: &str = "10m";
+pub(super) const CPU_REQUEST: &str = "10m";
 
 /// What a container gets: all of its memory, and at least this share of a processor.
 pub(super) fn resources(memory: Size, processor: &str) -> Node {

@@ -5,7 +5,7 @@ use crate::plan::{Member, Platform as _, Symbol, Text, Workload};
 use crate::report::Origin;
 use crate::targets::k3s::K3s;
 use crate::targets::k3s::part::parts;
-use crate::targets::k3s::symbols::{Filler, of_files};
+use crate::targets::k3s::symbols::{SymbolResolver, of_files};
 
 /// Where a workload is described.
 pub(super) fn origin(workload: &Workload) -> Option<Origin> {
@@ -22,7 +22,7 @@ pub(super) fn omit(component: &Name) -> String {
 }
 
 /// The texts of a workload that do not fit into one template for all pods of a group.
-pub(super) fn unsayable(filler: &Filler<'_>, workload: &Workload) -> Vec<(String, String)> {
+pub(super) fn unsayable(filler: &SymbolResolver<'_>, workload: &Workload) -> Vec<(String, String)> {
     let split = "split it into a component for its first member and one for the others";
     let mut missing = Vec::new();
     let mut miss = |what: String, help: &str| missing.push((what, help.to_owned()));

@@ -14,7 +14,7 @@ use crate::report::Report;
 use crate::targets::k3s::monitor;
 use crate::targets::k3s::ranges::Ranges;
 use crate::targets::k3s::topology::{API_PORT, KUBELET, Nodes, STORE};
-use crate::targets::nftables::{Accept, Callers, PacketFilter, Packets, Sources};
+use crate::targets::nftables::{AcceptRule, Callers, Ruleset, Sources, Traffic};
 
 /// The pod network between hosts, over UDP.
 const TUNNEL: Port = Port::constant(8472);
@@ -63,28 +63,28 @@ pub(super) fn render(plan: &Plan, nodes: &Nodes<'_>, host: &Host) -> String {
     };
     let all = others(&mut nodes.all());
     let servers = others(&mut nodes.servers.iter().copied());
-    let accept = |from: &Callers, what: Packets| Accept {
+    let accept = |from: &Callers, traffic: Traffic| AcceptRule {
         over: &[],
         from: from.into(),
         to: None,
-        what,
+        traffic,
     };
-    let from_pods = |to: Option<Ip>, port: Port| Accept {
+    let from_pods = |to: Option<Ip>, port: Port| AcceptRule {
         over: POD_INTERFACES,
         from: Sources::from(&Callers::From(BTreeSet::from([Ranges::of(
             &plan.inventory,
         )
         .pods]))),
         to: to.map(|ip| ip.addr().into()),
-        what: Packets::Tcp(BTreeSet::from([port])),
+        traffic: Traffic::Tcp(BTreeSet::from([port])),
     };
     let hosts = Callers::hosts(all);
-    let tcp = |ports: &[Port]| Packets::Tcp(ports.iter().copied().collect());
+    let tcp = |ports: &[Port]| Traffic::Tcp(ports.iter().copied().collect());
     let mut sections = Vec::new();
-    let mut section = |subject: &str, accepted: Vec<Accept>| {
+    let mut section = |subject: &str, accepted: Vec<AcceptRule>| {
         // A filter does not accept an empty set.
         let nobody = Sources::from(&Callers::From(BTreeSet::new()));
-        let accepted: Vec<Accept> = accepted
+        let accepted: Vec<AcceptRule> = accepted
             .into_iter()
             .filter(|accept| accept.from != nobody)
             .collect();
@@ -109,7 +109,7 @@ pub(super) fn render(plan: &Plan, nodes: &Nodes<'_>, host: &Host) -> String {
     );
     section(
         "the pod network",
-        vec![accept(&hosts, Packets::Udp(BTreeSet::from([TUNNEL])))],
+        vec![accept(&hosts, Traffic::Udp(BTreeSet::from([TUNNEL])))],
     );
     for (workload, member) in of_host(plan, host) {
         let asked = plan
@@ -128,17 +128,17 @@ pub(super) fn render(plan: &Plan, nodes: &Nodes<'_>, host: &Host) -> String {
         let from = Sources::from(&Callers::From(from.collect()));
         let ports: BTreeSet<Port> = asked.collect();
         let accepted = ports.iter().flat_map(|port| {
-            let of_hosts = Accept {
+            let of_hosts = AcceptRule {
                 over: &[],
                 from: from.clone(),
                 to: to.map(|ip| ip.addr().into()),
-                what: tcp(&[*port]),
+                traffic: tcp(&[*port]),
             };
             [of_hosts, from_pods(to, *port)]
         });
         section(workload.name.as_str(), accepted.collect());
     }
-    PacketFilter {
+    Ruleset {
         identity: plan.identity(),
         host,
         operators: &plan.operators,

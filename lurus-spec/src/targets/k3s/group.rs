@@ -6,19 +6,22 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::literal::{Cidr, Name};
-use crate::plan::{Kind, Outside, Plan, PortName, Workload};
+use crate::plan::{ExternalClients, Kind, Plan, PortName, Workload};
 use crate::targets::k3s::address::{any, has_fixed, outside, pod, ready};
 use crate::targets::k3s::controller::{budget, controller};
 use crate::targets::k3s::fields::{MEMBER, ports};
 use crate::targets::k3s::metadata::{POD_NAME, named_of_group, of_group, selected};
-use crate::targets::k3s::part::{Part, parts};
+use crate::targets::k3s::part::{PodSet, parts};
 use crate::targets::k3s::pod::Template;
-use crate::targets::k3s::symbols::Filler;
+use crate::targets::k3s::symbols::SymbolResolver;
 use crate::targets::k3s::{election, middleware, monitor, network};
 use crate::yaml::{Node, map, seq};
 
 /// The templates of the pods of a workload: one for each of its parts, of which there is at least one.
-pub(super) fn templates<'a>(filler: &'a Filler<'a>, workload: &'a Workload) -> Vec<Template<'a>> {
+pub(super) fn templates<'a>(
+    filler: &'a SymbolResolver<'a>,
+    workload: &'a Workload,
+) -> Vec<Template<'a>> {
     let parts = parts(workload).iter();
     parts
         .map(|part| Template::of(filler, workload, *part))
@@ -42,24 +45,24 @@ pub(super) fn config_maps(
     objects
 }
 
-/// The other objects of a workload with these templates. `asked` are the groups that need a Service for any of their members.
+/// The other objects of a workload with these templates. `checked_groups` are the groups that need a Service for any of their members.
 pub(super) fn objects(
-    filler: &Filler<'_>,
+    filler: &SymbolResolver<'_>,
     workload: &Workload,
     templates: &[Template<'_>],
-    asked: &BTreeSet<&Name>,
+    checked_groups: &BTreeSet<&Name>,
 ) -> Vec<Node> {
     let plan = filler.plan;
     let mut objects = vec![account(plan, workload)];
     if workload.kind == Kind::Service {
-        objects.extend(services(filler, workload, asked));
+        objects.extend(services(filler, workload, checked_groups));
     }
     objects.extend(templates.iter().map(|template| controller(plan, template)));
     if workload.kind == Kind::Service {
         objects.extend(budget(plan, workload));
     }
     if let Some(election) = &workload.election {
-        objects.extend(election::rights(plan, workload, election));
+        objects.extend(election::rbac(plan, workload, election));
     }
     objects.extend(network::policy(plan, workload));
     objects.extend(monitor::monitors(plan, workload));
@@ -76,7 +79,11 @@ fn account(plan: &Plan, workload: &Workload) -> Node {
         )
 }
 
-fn services(filler: &Filler<'_>, workload: &Workload, asked: &BTreeSet<&Name>) -> Vec<Node> {
+fn services(
+    filler: &SymbolResolver<'_>,
+    workload: &Workload,
+    checked_groups: &BTreeSet<&Name>,
+) -> Vec<Node> {
     let plan = filler.plan;
     let service = |name: &str, spec: Node| {
         named_of_group("v1", "Service", plan, workload, name).with("spec", spec)
@@ -87,7 +94,7 @@ fn services(filler: &Filler<'_>, workload: &Workload, asked: &BTreeSet<&Name>) -
         .with("selector", selected(plan, &workload.name))
         .with_filled("ports", ports(workload, None));
     let mut services = vec![service(workload.name.as_str(), headless)];
-    if asked.contains(&workload.name) {
+    if checked_groups.contains(&workload.name) {
         let spec = map([("selector", selected(plan, &workload.name))])
             .with("ports", ports(workload, None));
         let any = service(&any(&workload.name), spec);
@@ -103,7 +110,7 @@ fn services(filler: &Filler<'_>, workload: &Workload, asked: &BTreeSet<&Name>) -
         for member in &workload.members {
             let name = pod(workload, member);
             let address = &filler.fixed[&member.name];
-            let is_first = member.index == 1 && parts(workload).contains(&Part::First);
+            let is_first = member.index == 1 && parts(workload).contains(&PodSet::First);
             let label = if is_first {
                 plan.identity().mark(MEMBER)
             } else {
@@ -147,11 +154,11 @@ fn openings<'p>(
             .entry(&opening.port)
             .or_insert_with(|| Some(BTreeSet::new()));
         match (&opening.from, known) {
-            (Outside::Anyone, known) => *known = None,
-            (Outside::Network(network), Some(known)) => {
+            (ExternalClients::Anyone, known) => *known = None,
+            (ExternalClients::Network(network), Some(known)) => {
                 known.insert(*network);
             }
-            (Outside::Network(_), None) => {}
+            (ExternalClients::Network(_), None) => {}
         }
     }
     let mut ports: BTreeMap<BTreeSet<Cidr>, BTreeSet<&PortName>> = BTreeMap::new();

@@ -46,7 +46,7 @@ const SERVER: Size = Size::gib(2);
 const AGENT: Size = Size::mib(512);
 
 /// Ports of K3S and of the parts of Kubernetes in it, on servers or agents.
-const OWN: [Port; 12] = [
+const K3S_PORTS: [Port; 12] = [
     STORE[0],
     STORE[1],
     // The metrics of the store that the servers share.
@@ -64,16 +64,16 @@ const OWN: [Port; 12] = [
 
 /// The memory that the kubelet reserves on its host. The kernel has taken its part of the system's memory before the kubelet
 /// counts.
-pub(super) fn kept_back(nodes: &Nodes<'_>, host: &Host) -> [String; 2] {
+pub(super) fn kubelet_reserved(nodes: &Nodes<'_>, host: &Host) -> [String; 2] {
     let system = Size::mib(host.system_memory().bytes() / 2 / Size::mib(1).bytes());
     [
-        format!("kube-reserved=memory={}", bytes(own(nodes, host))),
+        format!("kube-reserved=memory={}", bytes(k3s_memory(nodes, host))),
         format!("system-reserved=memory={}", bytes(system)),
     ]
 }
 
 /// The memory that K3S needs on a host.
-fn own(nodes: &Nodes<'_>, host: &Host) -> Size {
+fn k3s_memory(nodes: &Nodes<'_>, host: &Host) -> Size {
     if nodes.is_server(host) { SERVER } else { AGENT }
 }
 
@@ -83,7 +83,7 @@ fn ports(plan: &Plan, report: &mut Report) {
         // All of its members listen on the same ports.
         let first = workload.members.iter().take(1);
         let ports = first.flat_map(|first| &first.ports);
-        for port in ports.filter(|port| OWN.contains(&port.port)) {
+        for port in ports.filter(|port| K3S_PORTS.contains(&port.port)) {
             let (name, number) = (&workload.name, port.port);
             let title = format!("`{name}` listens on port {number}, which `{target}` uses itself");
             let at = format!("port `{}` is on the network of its hosts", port.name);
@@ -95,8 +95,8 @@ fn ports(plan: &Plan, report: &mut Report) {
 
 /// The sum of the memory limits of a host's members.
 fn limits(plan: &Plan, host: &HostName) -> Size {
-    let own = plan.members().filter(|(_, member)| member.host == *host);
-    own.fold(Size::of_bytes(0), |sum, (workload, _)| {
+    let members = plan.members().filter(|(_, member)| member.host == *host);
+    members.fold(Size::of_bytes(0), |sum, (workload, _)| {
         sum.saturating_add(workload.resources.memory)
     })
 }
@@ -110,7 +110,7 @@ pub(super) fn fits_one_more(plan: &Plan, workload: &Workload) -> bool {
     let mut hosts = nodes.all().filter(|(host, _)| has_member(host));
     hosts.all(|(host, _)| {
         let taken = limits(plan, &host.name)
-            .saturating_add(own(&nodes, host))
+            .saturating_add(k3s_memory(&nodes, host))
             .saturating_add(host.system_memory());
         taken.saturating_add(workload.resources.memory) <= host.memory
     })
@@ -122,15 +122,15 @@ fn memory(plan: &Plan, report: &mut Report) {
     };
     for (host, _) in nodes.all() {
         let members = limits(plan, &host.name);
-        let (kept, system) = (own(&nodes, host), host.system_memory());
+        let (kept, system) = (k3s_memory(&nodes, host), host.system_memory());
         let needed = members.saturating_add(kept).saturating_add(system);
         if needed <= host.memory {
             continue;
         }
         let (name, target) = (&host.name, K3s.name());
-        let lacking = needed.saturating_sub(host.memory).rounded();
+        let missing = needed.saturating_sub(host.memory).rounded();
         let (members, system) = (members.in_whole_mib(), system.in_whole_mib());
-        let title = format!("{name} needs {lacking} more memory on `{target}`");
+        let title = format!("{name} needs {missing} more memory on `{target}`");
         let at = format!("{name} has {}", host.memory);
         report.push(
             MEMORY

@@ -20,7 +20,7 @@ impl K3s {
             .filter(|_| service.container.has_unknown_image)?;
         let space = namespace_of(plan.identity(), service);
         let (host, image) = (member.host.as_str(), service.image.to_string());
-        let words = [
+        let args = [
             "sudo",
             "sh",
             "-c",
@@ -31,8 +31,7 @@ impl K3s {
             &image,
         ];
         let line = shell::line(
-            words
-                .into_iter()
+            args.into_iter()
                 .chain(service.described_paths(plan, member)),
         );
         Some((host, shell::remote(host, &line, shell::Terminal::None)))

@@ -99,7 +99,7 @@ pub(super) fn of(plan: &Plan, edge: &Edge, name: &ServedName, is_tls: bool) -> V
     };
     add("allow", "ipAllowList", allowed(plan, edge));
     if !is_tls {
-        let has_own_port = edge.https.get() != 443 && !traefik::serves_plain(edge);
+        let has_own_port = edge.https.get() != 443 && !traefik::serves_plaintext(edge);
         let https = map([("scheme", "https")])
             .with_some("port", has_own_port.then(|| edge.https.to_string()))
             .with("permanent", true);
@@ -140,7 +140,7 @@ fn removed_headers(edge: &Edge) -> Node {
     let (open_to, proxies) = (&edge.access.open_to, &edge.access.proxies);
     // A Middleware cannot ask who sent a header.
     let admits_only_proxies =
-        traefik::serves_plain(edge) && !open_to.is_empty() && open_to.is_subset(proxies);
+        traefik::serves_plaintext(edge) && !open_to.is_empty() && open_to.is_subset(proxies);
     // Traefik itself takes `X-Forwarded-Port` and `-Prefix` only from trusted proxies.
     let of_proxies = OF_PROXIES
         .into_iter()

@@ -9,10 +9,10 @@ use crate::file_tree::{digest, header};
 use crate::plan::{Kind, Migration, Plan, SharedVolume, Workload};
 use crate::targets::k3s::address::{chosen_class, namespace, of_migration, pod};
 use crate::targets::k3s::metadata::{self, object};
-use crate::targets::k3s::part::Part;
+use crate::targets::k3s::part::PodSet;
 use crate::targets::k3s::pod::Template;
 use crate::targets::k3s::storage::claimed;
-use crate::targets::k3s::symbols::Filler;
+use crate::targets::k3s::symbols::SymbolResolver;
 use crate::targets::k3s::{K3s, login, migration_gate, network, ownership};
 use crate::targets::migration::{MIGRATION, script};
 use crate::targets::shell;
@@ -41,7 +41,7 @@ struct Claim {
 
 /// The name of the Job, and the objects of the manifest.
 pub(super) fn objects(
-    filler: &Filler<'_>,
+    filler: &SymbolResolver<'_>,
     workload: &Workload,
     migration: &Migration,
 ) -> (String, Vec<Node>) {
@@ -51,7 +51,7 @@ pub(super) fn objects(
     let task = as_task(workload, migration);
     let template = Template {
         is_migration: true,
-        ..Template::of(filler, &task, Part::Whole)
+        ..Template::of(filler, &task, PodSet::All)
     };
     let files = template.data.iter();
     let files = map(files.map(|(key, text)| (key.clone(), Node::block(text.as_str()))));
@@ -70,8 +70,8 @@ pub(super) fn objects(
         .with("automountServiceAccountToken", false)
         .with_some("imagePullSecrets", login::pull_secrets(plan, workload));
     let mut objects = vec![config, account];
-    objects.extend(migration_gate::rights(plan, workload));
-    for (suffix, spec) in network::in_place_of(plan, workload, &labels) {
+    objects.extend(migration_gate::rbac(plan, workload));
+    for (suffix, spec) in network::alias_policies(plan, workload, &labels) {
         let policy = object(
             "networking.k8s.io/v1",
             "NetworkPolicy",
@@ -124,7 +124,7 @@ pub(super) fn script_text(
 
 /// The first member, with the command of the migration, and with its volumes as those of somebody else.
 fn as_task(workload: &Workload, migration: &Migration) -> Workload {
-    let own = workload.volumes.iter().map(|volume| SharedVolume {
+    let member_volumes = workload.volumes.iter().map(|volume| SharedVolume {
         group: workload.name.clone(),
         name: volume.name,
         mount: volume.mount.clone(),
@@ -134,7 +134,9 @@ fn as_task(workload: &Workload, migration: &Migration) -> Workload {
         members: workload.members.iter().take(1).cloned().collect(),
         command: migration.command.clone(),
         volumes: Vec::new(),
-        shared_volumes: own.chain(workload.shared_volumes.iter().cloned()).collect(),
+        shared_volumes: member_volumes
+            .chain(workload.shared_volumes.iter().cloned())
+            .collect(),
         health: None,
         ready: None,
         gate: None,
@@ -170,7 +172,7 @@ mod tests {
             claims: vec![Claim::default()],
             ..Script::default()
         };
-        let mistakes = template::check_against(TEMPLATE, &script);
-        assert!(mistakes.is_empty(), "{mistakes:#?}");
+        let errors = template::check_against(TEMPLATE, &script);
+        assert!(errors.is_empty(), "{errors:#?}");
     }
 }

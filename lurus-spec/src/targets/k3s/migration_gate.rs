@@ -19,7 +19,7 @@ pub(super) fn awaited<'p>(
     let is_application = workload.connections.is_some() || workload.migration.is_some();
     plan.workloads
         .iter()
-        .filter(move |own| is_application && workload.awaits(own))
+        .filter(move |other_workload| is_application && workload.awaits(other_workload))
 }
 
 impl Template<'_> {
@@ -86,7 +86,7 @@ fn of_store(plan: &Plan, store: &Workload) -> Vec<String> {
         Kind::Service if is_set && is_used => Some(format!("updated {name}")),
         Kind::Service | Kind::Scheduled(_) => None,
     };
-    let primaries = store.roles.iter().filter_map(|role| match &role.held {
+    let primaries = store.roles.iter().filter_map(|role| match &role.holder {
         RoleHolder::Lock(lock) => Some(format!("elected {lock}")),
         RoleHolder::By(_) | RoleHolder::Following(_) | RoleHolder::All => None,
     });
@@ -94,7 +94,7 @@ fn of_store(plan: &Plan, store: &Workload) -> Vec<String> {
 }
 
 /// What the migration of a workload may read, and those that wait for it.
-pub(super) fn rights(plan: &Plan, migrating: &Workload) -> [Node; 2] {
+pub(super) fn rbac(plan: &Plan, migrating: &Workload) -> [Node; 2] {
     let (name, version) = (
         address::of_migration(migrating),
         "rbac.authorization.k8s.io/v1",
@@ -117,7 +117,7 @@ pub(super) fn rights(plan: &Plan, migrating: &Workload) -> [Node; 2] {
     ]);
     let mut accounts = Vec::new();
     for workload in &plan.workloads {
-        if awaited(plan, workload).any(|own| own.name == migrating.name) {
+        if awaited(plan, workload).any(|other_workload| other_workload.name == migrating.name) {
             accounts.push(workload.name.to_string());
             accounts.extend(
                 workload

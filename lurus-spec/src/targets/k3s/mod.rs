@@ -71,15 +71,15 @@ use crate::file_tree::FileTree;
 use crate::literal::{Cidr, Name};
 use crate::localization::Words;
 use crate::model::{Identity, Inventory, TargetFeature, Upgrade, VersionStep};
-use crate::plan::{Act, Elections, Member, Plan, Platform, PlatformService, Role, Text};
+use crate::plan::{Elections, Member, MemberAction, Plan, Platform, PlatformService, Role, Text};
 use crate::report::Report;
 use crate::targets::hosts::Hosts;
 use crate::targets::k3s::ranges::Ranges;
-use crate::targets::{Access, BookStep, Kept, Names, SecretCopies, Target};
+use crate::targets::{Access, Names, PersistentVolumes, RunbookStep, SecretCopies, Target};
 
 pub use node::Node;
 pub use read::{Objects, objects};
-pub use state::{Given, listed, versions};
+pub use state::{ProvidedSecret, listed, versions};
 
 /// A cluster of K3S.
 #[derive(Clone, Copy, Debug)]
@@ -125,11 +125,11 @@ impl Platform for K3s {
         Some(election::elections(cluster))
     }
 
-    fn has_own_network(&self) -> bool {
+    fn has_member_network(&self) -> bool {
         true
     }
 
-    fn own_network(&self, inventory: &Inventory) -> Option<Cidr> {
+    fn member_network(&self, inventory: &Inventory) -> Option<Cidr> {
         Some(Ranges::of(inventory).pods)
     }
 
@@ -170,11 +170,11 @@ impl Target for K3s {
         )
     }
 
-    fn start(&self, plan: &Plan) -> Vec<BookStep> {
+    fn start(&self, plan: &Plan) -> Vec<RunbookStep> {
         start::start(plan)
     }
 
-    fn command(&self, plan: &Plan, member: &Member, act: &Act) -> Option<String> {
+    fn command(&self, plan: &Plan, member: &Member, act: &MemberAction) -> Option<String> {
         let (workload, member) = plan.member(&member.name)?;
         command::command(plan, workload, member, act)
     }
@@ -184,10 +184,10 @@ impl Target for K3s {
         command::access(plan, workload, member, access)
     }
 
-    fn asks(&self, plan: &Plan, member: &Member, words: &[Text]) -> Option<String> {
+    fn query_command(&self, plan: &Plan, member: &Member, args: &[Text]) -> Option<String> {
         let (workload, member) = plan.member(&member.name)?;
-        let words = command::filled(plan, workload, member, words);
-        command::command(plan, workload, member, &Act::Run(words))
+        let args = command::filled(plan, workload, member, args);
+        command::command(plan, workload, member, &MemberAction::Run(args))
     }
 
     fn upgrades(&self) -> &'static [Upgrade] {
@@ -223,7 +223,7 @@ impl Target for K3s {
         render::render(plan)
     }
 
-    fn kept(&self, path: &str, text: &str) -> Result<Kept, String> {
-        read::kept(path, text)
+    fn read_storage(&self, path: &str, text: &str) -> Result<PersistentVolumes, String> {
+        read::read_storage(path, text)
     }
 }

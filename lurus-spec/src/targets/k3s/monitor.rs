@@ -3,7 +3,7 @@
 //! In: the scrapes and the schedules of a plan, if its description names collectors. Out: a PodMonitor for each job, and alerts
 //! about tasks. It gives series the labels that the rules of the cluster use.
 
-use crate::plan::{About, Kind, Member, Plan, PortName, Scrape, Workload};
+use crate::plan::{Kind, Member, Plan, PortName, Scrape, ScrapeSubject, Workload};
 use crate::targets::k3s::address::{namespace_of, of_member, pod};
 use crate::targets::k3s::metadata::{named_of_group, of_group, selector};
 use crate::targets::k3s::tls::{is_tls, verification};
@@ -51,10 +51,10 @@ pub(super) fn rules(plan: &Plan, workload: &Workload) -> Option<Node> {
                 map([("summary", summary), ("runbook_url", runbook.clone())]),
             )
     };
-    let late = runs.late.as_secs();
-    let own = format!("{{namespace=\"{space}\",cronjob=\"{name}\"}}");
+    let late = runs.overdue_after.as_secs();
+    let selector = format!("{{namespace=\"{space}\",cronjob=\"{name}\"}}");
     let jobs = format!("{{namespace=\"{space}\",job_name=~\"{name}-[0-9]+\"}}");
-    let success = format!("max(kube_cronjob_status_last_successful_time{own})");
+    let success = format!("max(kube_cronjob_status_last_successful_time{selector})");
     let rules = [
         alert(
             "TaskFailed",
@@ -67,7 +67,7 @@ pub(super) fn rules(plan: &Plan, workload: &Workload) -> Option<Node> {
         alert(
             "TaskLate",
             // Before the first success, the time of creation counts.
-            format!("time() - ({success} or max(kube_cronjob_created{own})) > {late}"),
+            format!("time() - ({success} or max(kube_cronjob_created{selector})) > {late}"),
             format!("{name} has not succeeded for {{{{ $value | humanizeDuration }}}}"),
         ),
     ];
@@ -113,14 +113,16 @@ fn endpoints(plan: &Plan, workload: &Workload, scrape: &Scrape) -> Vec<Node> {
             .with("replacement", replacement)
     };
     match &scrape.about {
-        About::Itself if workload.is_of_hosts() => {
+        ScrapeSubject::Itself if workload.is_of_hosts() => {
             let host = map([("sourceLabels", seq([HOST]))]).with("targetLabel", "host");
             let instance = from(HOST, format!("{}-$1", workload.name));
             vec![endpoint(None, vec![instance, host])]
         }
-        About::Itself => vec![endpoint(None, vec![from(POD, "$1".to_owned())])],
-        About::Beside(other) => vec![endpoint(None, vec![from(NUMBER, format!("{other}-$1"))])],
-        About::Asked {
+        ScrapeSubject::Itself => vec![endpoint(None, vec![from(POD, "$1".to_owned())])],
+        ScrapeSubject::Colocated(other) => {
+            vec![endpoint(None, vec![from(NUMBER, format!("{other}-$1"))])]
+        }
+        ScrapeSubject::Probed {
             group,
             port,
             scheme,
@@ -133,7 +135,7 @@ fn endpoints(plan: &Plan, workload: &Workload, scrape: &Scrape) -> Vec<Node> {
                     let address = of_member(plan.identity(), group, member);
                     let target = format!("{scheme}{address}:{number}");
                     let one = map([("sourceLabels", seq([POD]))])
-                        .with("regex", near(workload, member))
+                        .with("regex", querying_pod(workload, member))
                         .with("action", "keep");
                     let instance = map([("targetLabel", "instance")])
                         .with("replacement", member.name.as_str());
@@ -145,9 +147,9 @@ fn endpoints(plan: &Plan, workload: &Workload, scrape: &Scrape) -> Vec<Node> {
 }
 
 /// The pod that queries a member: the one on its host, or the first.
-fn near(workload: &Workload, asked: &Member) -> String {
+fn querying_pod(workload: &Workload, asked: &Member) -> String {
     let mut members = workload.members.iter();
-    let beside = members.find(|member| member.host == asked.host);
-    let asks = beside.or_else(|| workload.members.first());
+    let colocated = members.find(|member| member.host == asked.host);
+    let asks = colocated.or_else(|| workload.members.first());
     asks.map_or_default(|member| pod(workload, member))
 }

@@ -10,7 +10,7 @@ use crate::plan::{Tls, checked};
 use crate::targets::k3s::address::pod;
 use crate::targets::k3s::fields::{HOST_FIELD, bytes, certificate};
 use crate::targets::k3s::pod::Template;
-use crate::targets::k3s::symbols::{OWN_HOST, OWN_NAME};
+use crate::targets::k3s::symbols::{NODE_NAME_VARIABLE, POD_NAME_VARIABLE};
 use crate::targets::k3s::tls::secret;
 use crate::yaml::{Node, map, seq};
 
@@ -169,12 +169,12 @@ impl Template<'_> {
             .chain(self.gate_token()))
     }
 
-    /// The variable with the name of the folder that [`own_folder`] gives a member, and the field that it is from.
+    /// The variable with the name of the folder that [`member_folder`] gives a member, and the field that it is from.
     pub(super) fn folder_variable(&self) -> (&'static str, &'static str) {
         if self.workload.is_of_hosts() {
-            (OWN_HOST, HOST_FIELD)
+            (NODE_NAME_VARIABLE, HOST_FIELD)
         } else {
-            (OWN_NAME, "metadata.name")
+            (POD_NAME_VARIABLE, "metadata.name")
         }
     }
 }

@@ -13,10 +13,10 @@ use crate::targets::k3s::fields::datagrams;
 use crate::targets::k3s::findings::{omit, origin, unsayable};
 use crate::targets::k3s::part::parts;
 use crate::targets::k3s::pod::Template;
-use crate::targets::k3s::symbols::Filler;
+use crate::targets::k3s::symbols::SymbolResolver;
 use crate::targets::k3s::{K3s, backend, election};
 
-pub(super) const TAKEN: Rule = Rule {
+pub(super) const NAME_CONFLICT: Rule = Rule {
     code: "L0904",
     ensures: "Ensure all names and sizes in the manifests are within the limits of Kubernetes.",
     explain: "\
@@ -31,14 +31,14 @@ Give the component or the port another name.",
 };
 
 /// The longest name of a StatefulSet.
-const LONGEST_GROUP: usize = 52;
-const LONGEST_SERVICE: usize = 63;
-const LONGEST_PORT: usize = 15;
+const MAX_GROUP_NAME: usize = 52;
+const MAX_SERVICE_NAME: usize = 63;
+const MAX_PORT_NAME: usize = 15;
 /// The largest size of a ConfigMap, in bytes.
 const LARGEST_CONFIG: usize = 1 << 20;
 
 fn named(plan: &Plan, report: &mut Report) {
-    let filler = Filler::of(plan);
+    let filler = SymbolResolver::of(plan);
     let mut services = BTreeMap::new();
     for workload in &plan.workloads {
         let Some(origin) = origin(workload) else {
@@ -57,14 +57,19 @@ fn named(plan: &Plan, report: &mut Report) {
 }
 
 fn refuse(report: &mut Report, origin: &Origin, title: String, what: String, help: &str) {
-    report.push(TAKEN.error(title).primary(origin.clone(), what).help(help));
+    report.push(
+        NAME_CONFLICT
+            .error(title)
+            .primary(origin.clone(), what)
+            .help(help),
+    );
 }
 
 fn group(workload: &Workload, origin: &Origin, report: &mut Report) {
     let name = workload.name.as_str();
-    if name.len() > LONGEST_GROUP || !begins_with_letter(name) {
+    if name.len() > MAX_GROUP_NAME || !starts_with_letter(name) {
         let title = format!("`{}` rejects the group name `{name}`", K3s.name());
-        let what = format!("must begin with a letter and have at most {LONGEST_GROUP} characters");
+        let what = format!("must begin with a letter and have at most {MAX_GROUP_NAME} characters");
         let help = "give the component another name";
         refuse(report, origin, title, what, help);
     }
@@ -73,10 +78,10 @@ fn group(workload: &Workload, origin: &Origin, report: &mut Report) {
 /// A StatefulSet names its pods by number.
 fn members(workload: &Workload, origin: &Origin, report: &mut Report) {
     let called = |index: u32| workload.name.indexed(index).ok();
-    let wrong = (1..).zip(&workload.members).find(|(index, member)| {
+    let mismatched = (1..).zip(&workload.members).find(|(index, member)| {
         member.index != *index || called(*index).as_ref() != Some(&member.name)
     });
-    if let Some((index, member)) = wrong {
+    if let Some((index, member)) = mismatched {
         let (target, name) = (K3s.name(), &member.name);
         let title = format!("`{target}` cannot give a member the name `{name}`");
         let what = format!("its name would be `{}-{index}` there", workload.name);
@@ -93,10 +98,10 @@ fn objects<'p>(
 ) {
     let target = K3s.name();
     for service in services_of(workload) {
-        if service.len() > LONGEST_SERVICE || !begins_with_letter(&service) {
+        if service.len() > MAX_SERVICE_NAME || !starts_with_letter(&service) {
             let title = format!("`{target}` rejects the Service name `{service}`");
             let what =
-                format!("must begin with a letter and have at most {LONGEST_SERVICE} characters");
+                format!("must begin with a letter and have at most {MAX_SERVICE_NAME} characters");
             let help = "give the component or the cluster another name";
             refuse(report, origin, title, what, help);
         }
@@ -120,14 +125,14 @@ fn ports(workload: &Workload, origin: &Origin, report: &mut Report) {
     for port in ports.iter().filter(|port| !is_port_name(port)) {
         let title = format!("`{}` rejects the port name `{port}`", K3s.name());
         let what = format!(
-            "a port of `{}` may have lowercase letters, digits and `-`, at most {LONGEST_PORT} characters",
+            "a port of `{}` may have lowercase letters, digits and `-`, at most {MAX_PORT_NAME} characters",
             workload.name
         );
         refuse(report, origin, title, what, "give the port another name");
     }
 }
 
-fn files(filler: &Filler<'_>, workload: &Workload, origin: &Origin, report: &mut Report) {
+fn files(filler: &SymbolResolver<'_>, workload: &Workload, origin: &Origin, report: &mut Report) {
     // Another rule refuses a workload that does not fit into one template, and its files cannot be measured.
     if !unsayable(filler, workload).is_empty() {
         return;
@@ -154,7 +159,7 @@ fn addresses(plan: &Plan, report: &mut Report) {
     }
 }
 
-fn begins_with_letter(name: &str) -> bool {
+fn starts_with_letter(name: &str) -> bool {
     name.starts_with(|c: char| c.is_ascii_lowercase())
 }
 
@@ -173,7 +178,7 @@ fn services_of(workload: &Workload) -> Vec<String> {
 
 fn is_port_name(name: &str) -> bool {
     let legal = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
-    name.len() <= LONGEST_PORT
+    name.len() <= MAX_PORT_NAME
         && name.chars().all(legal)
         && name.contains(|c: char| c.is_ascii_lowercase())
         && !name.starts_with('-')

@@ -42,9 +42,9 @@ pub(super) fn policy(plan: &Plan, workload: &Workload) -> Option<Node> {
     if workload.is_of_hosts() {
         return None;
     }
-    let own = &workload.name;
+    let group_name = &workload.name;
     let mut arriving: BTreeMap<BTreeSet<&PortName>, Vec<&Name>> = BTreeMap::new();
-    let flows = plan.flows.iter().filter(|flow| &flow.to == own);
+    let flows = plan.flows.iter().filter(|flow| &flow.to == group_name);
     for (from, ports) in grouped(flows.map(|flow| (&flow.from, &flow.port))) {
         arriving.entry(ports).or_default().push(from);
     }
@@ -56,7 +56,10 @@ pub(super) fn policy(plan: &Plan, workload: &Workload) -> Option<Node> {
         .collect();
     // The Service of type LoadBalancer decides who may connect from outside. Here, all these clients may seem to be a pod of
     // K3S.
-    let openings = plan.ingress.iter().filter(|opening| &opening.group == own);
+    let openings = plan
+        .ingress
+        .iter()
+        .filter(|opening| &opening.group == group_name);
     let opened: BTreeSet<&PortName> = openings.map(|opening| &opening.port).collect();
     if !opened.is_empty() {
         ingress.push(map([("ports", named(workload, &opened))]));
@@ -72,9 +75,9 @@ pub(super) fn policy(plan: &Plan, workload: &Workload) -> Option<Node> {
         let_in(namespace(space.as_str()), ports);
     }
     let routed = plan.edges.iter().flat_map(Edge::groups);
-    let routed = routed.filter(|(group, _)| *group == own);
+    let routed = routed.filter(|(group, _)| *group == group_name);
     let_in(caller(), routed.map(|(_, port)| port).collect());
-    let spec = map([("podSelector", selector(plan, own))])
+    let spec = map([("podSelector", selector(plan, group_name))])
         .with("policyTypes", seq(["Ingress", "Egress"]))
         .with_filled("ingress", seq(ingress))
         .with_filled("egress", seq(egress(plan, workload)));
@@ -84,8 +87,8 @@ pub(super) fn policy(plan: &Plan, workload: &Workload) -> Option<Node> {
 
 /// The rules for the connections that the pods of a group open.
 fn egress(plan: &Plan, workload: &Workload) -> Vec<Node> {
-    let own = &workload.name;
-    let flows = plan.flows.iter().filter(|flow| &flow.from == own);
+    let group_name = &workload.name;
+    let flows = plan.flows.iter().filter(|flow| &flow.from == group_name);
     let leaving = grouped(flows.map(|flow| (&flow.to, &flow.port)));
     let mut egress: Vec<Node> = leaving
         .into_iter()
@@ -105,12 +108,18 @@ fn egress(plan: &Plan, workload: &Workload) -> Vec<Node> {
         egress.extend(to_the_api(plan));
     }
     // A policy can contain addresses but not host names, so it allows this port for all addresses.
-    let remotes = plan.egress.iter().filter(|remote| &remote.from == own);
+    let remotes = plan
+        .egress
+        .iter()
+        .filter(|remote| &remote.from == group_name);
     let ports: BTreeSet<Port> = remotes.map(|remote| remote.to.port).collect();
     if !ports.is_empty() {
         egress.push(map([("ports", seq(ports.into_iter().map(tcp)))]));
     }
-    let remotes = plan.egress.iter().filter(|remote| &remote.from == own);
+    let remotes = plan
+        .egress
+        .iter()
+        .filter(|remote| &remote.from == group_name);
     let entries =
         BTreeSet::from_iter(remotes.filter_map(|remote| traefik::entry_point(plan, &remote.to)));
     if !entries.is_empty() {
@@ -119,7 +128,7 @@ fn egress(plan: &Plan, workload: &Workload) -> Vec<Node> {
         egress.push(map([("to", seq([caller()])), ("ports", ports)]));
     }
     let networks = plan.egress_networks.iter();
-    let networks = networks.filter(|network| &network.from == own);
+    let networks = networks.filter(|network| &network.from == group_name);
     egress.extend(networks.map(|network| {
         let block = map([("ipBlock", map([("cidr", network.to.to_string())]))]);
         map([("to", seq([block])), ("ports", seq([tcp(network.port)]))])
@@ -141,7 +150,11 @@ fn to_the_api(plan: &Plan) -> Option<Node> {
 }
 
 /// The `spec` of the policies that let pods with other labels connect like those of a group, each with the end of a name.
-pub(super) fn in_place_of(plan: &Plan, workload: &Workload, labels: &Node) -> Vec<(String, Node)> {
+pub(super) fn alias_policies(
+    plan: &Plan,
+    workload: &Workload,
+    labels: &Node,
+) -> Vec<(String, Node)> {
     let pods = || map([("podSelector", map([("matchLabels", labels.clone())]))]);
     let leaving = pods()
         .with("policyTypes", seq(["Egress"]))

@@ -11,7 +11,7 @@ use crate::literal::{HostName, Ip};
 use crate::plan::{Kind, Plan, Schedule, UTC};
 use crate::targets::k3s::address;
 use crate::targets::k3s::bootstrap::TOKEN;
-use crate::targets::k3s::dockerfile::recipes;
+use crate::targets::k3s::dockerfile::image_builds;
 use crate::targets::k3s::topology::{Nodes, Release};
 use crate::targets::k3s::{K3s, edge, storage};
 use crate::targets::{nftables, shell};
@@ -101,12 +101,12 @@ impl K3s {
     pub fn pin(plan: &Plan, host: &str) -> String {
         let images = plan.workloads.iter().map(|group| group.image.to_string());
         let images: BTreeSet<String> = images.collect();
-        let words = std::iter::once("pin").chain(images.iter().map(String::as_str));
-        script::call(plan, host, &words.collect::<Vec<_>>())
+        let args = std::iter::once("pin").chain(images.iter().map(String::as_str));
+        script::call(plan, host, &args.collect::<Vec<_>>())
     }
 
     /// The lines that load the packet filter. It takes itself back after a minute, unless the last line has come by a new connection.
-    pub fn filter(plan: &Plan, Node { host, .. }: &Node) -> Vec<String> {
+    pub fn load_firewall(plan: &Plan, Node { host, .. }: &Node) -> Vec<String> {
         let (file, table) = ("/etc/nftables.conf", plan.identity().project());
         let back = format!(
             "sleep 60; test ! -e {file}.new || {{ nft delete table inet {table}; nft -f {file}; }}"
@@ -118,7 +118,7 @@ impl K3s {
                 "ssh {host} 'sudo sh -c \"command -v curl && command -v nft || {{ {packages}; }}\"'"
             ),
             script::call(plan, host, &["keep_firewall"]),
-            put(plan, host, &nftables::unit_path(plan.identity())),
+            install_file(plan, host, &nftables::unit_path(plan.identity())),
             format!(
                 "ssh {host} 'sudo tee {file}.new > /dev/null && sudo nft -f {file}.new && sudo setsid -f sh -c \"{back}\" > /dev/null 2>&1' < {}{file}",
                 folder(plan, host)
@@ -134,7 +134,7 @@ impl K3s {
     pub fn settings(plan: &Plan, node: &Node) -> Vec<String> {
         let host = &node.host;
         let mut lines = vec![
-            put(plan, host, "etc/rancher/k3s/config.yaml"),
+            install_file(plan, host, "etc/rancher/k3s/config.yaml"),
             script::call(plan, host, &["interface"]),
             format!(
                 "ssh {host} sudo install -m 0600 /dev/stdin {TOKEN} < {}/token",
@@ -143,7 +143,7 @@ impl K3s {
         ];
         if node.is_server {
             let edge = edge::settings(plan).into_iter();
-            lines.extend(edge.map(|(path, _)| put(plan, host, &path)));
+            lines.extend(edge.map(|(path, _)| install_file(plan, host, &path)));
             // Without the time zone of a schedule, Kubernetes refuses the task.
             lines.extend(time_zone(plan).map(|zone| {
                 format!(
@@ -189,8 +189,8 @@ impl K3s {
 
     /// The line that builds each image that is in no registry for a processor such as `amd64`, by the name of the image.
     pub fn builds(plan: &Plan, architecture: &str) -> BTreeMap<String, String> {
-        let lines = recipes(plan).into_iter().map(|recipe| {
-            let (image, folder) = (recipe.image, recipe.folder(plan));
+        let lines = image_builds(plan).into_iter().map(|dockerfile| {
+            let (image, folder) = (dockerfile.image, dockerfile.folder(plan));
             let line = format!(
                 "docker build --platform linux/{architecture} -t {image} generated/{}/k3s/{folder}",
                 plan.folder
@@ -214,8 +214,8 @@ impl K3s {
             of_host.push(storage::folder(plan, member, volume));
         }
         let lines = folders.into_iter().map(|(host, folders)| {
-            let words = ["sudo", "mkdir", "-p"].map(str::to_owned);
-            let line = shell::line(words.into_iter().chain(folders));
+            let args = ["sudo", "mkdir", "-p"].map(str::to_owned);
+            let line = shell::line(args.into_iter().chain(folders));
             let line = shell::remote(host.as_str(), &line, shell::Terminal::None);
             (host, line)
         });
@@ -240,7 +240,7 @@ fn folder(plan: &Plan, host: &str) -> String {
 }
 
 /// Copies a generated file to its place on a host.
-fn put(plan: &Plan, host: &str, path: &str) -> String {
+fn install_file(plan: &Plan, host: &str, path: &str) -> String {
     let folder = folder(plan, host);
     format!("ssh {host} sudo install -D -m 0644 /dev/stdin /{path} < {folder}/{path}")
 }

@@ -8,19 +8,19 @@ pub(super) const PART: &str = "part";
 
 /// Members of a group that share one template.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Part {
-    Whole,
+pub(super) enum PodSet {
+    All,
     /// The first, which has other settings.
     First,
     /// All but the first.
     Others,
 }
 
-impl Part {
+impl PodSet {
     pub(super) fn members(self, workload: &Workload) -> &[Member] {
         let all = &workload.members[..];
         match self {
-            Self::Whole => all,
+            Self::All => all,
             Self::First => all.get(..1).unwrap_or_default(),
             Self::Others => all.get(1..).unwrap_or_default(),
         }
@@ -29,20 +29,20 @@ impl Part {
     /// The value of its pods' label; `None` if the group has only one part.
     pub(super) fn label(self) -> Option<&'static str> {
         match self {
-            Self::Whole => None,
+            Self::All => None,
             Self::First => Some("first"),
             Self::Others => Some("others"),
         }
     }
 }
 
-pub(super) fn parts(workload: &Workload) -> &'static [Part] {
+pub(super) fn parts(workload: &Workload) -> &'static [PodSet] {
     let differs =
         |symbol: &Symbol| matches!(symbol, Symbol::FirstElse(first, others) if first != others);
     let split = workload.members.len() > 1 && of_template(workload).into_iter().any(differs);
     if split {
-        &[Part::First, Part::Others]
+        &[PodSet::First, PodSet::Others]
     } else {
-        &[Part::Whole]
+        &[PodSet::All]
     }
 }

@@ -13,20 +13,20 @@ use crate::targets::k3s::address::{is_deployment, pod};
 use crate::targets::k3s::directory::{Directory, directory};
 use crate::targets::k3s::election;
 use crate::targets::k3s::fields::{
-    HOST_LABEL, LEAST, MEMBER, SECRETS, ZONE_LABEL, identity, on_hosts, resources, restricted,
-    sockets, whole_seconds,
+    CPU_REQUEST, HOST_LABEL, MEMBER, SECRETS, ZONE_LABEL, identity, on_hosts, resources,
+    restricted, sockets, whole_seconds,
 };
 use crate::targets::k3s::metadata::{labels, selector};
-use crate::targets::k3s::part::{PART, Part};
-use crate::targets::k3s::symbols::{Filler, OWN_NAME, Reference, Templated};
+use crate::targets::k3s::part::{PART, PodSet};
+use crate::targets::k3s::symbols::{POD_NAME_VARIABLE, Reference, SymbolResolver, Templated};
 use crate::yaml::{Node, map, seq};
 
 /// The template of the pods of a workload, with the values that are computed once for it.
 pub(super) struct Template<'a> {
-    pub(super) filler: &'a Filler<'a>,
+    pub(super) filler: &'a SymbolResolver<'a>,
     pub(super) workload: &'a Workload,
     /// The members whose pods have this template.
-    pub(super) part: Part,
+    pub(super) part: PodSet,
     /// The data of the ConfigMap.
     pub(super) data: BTreeMap<String, String>,
     pub(super) directories: Vec<Directory<'a>>,
@@ -35,7 +35,7 @@ pub(super) struct Template<'a> {
 }
 
 impl<'a> Template<'a> {
-    pub(super) fn of(filler: &'a Filler<'a>, workload: &'a Workload, part: Part) -> Self {
+    pub(super) fn of(filler: &'a SymbolResolver<'a>, workload: &'a Workload, part: PodSet) -> Self {
         let mut data = BTreeMap::new();
         let mut directories = Vec::new();
         let read = |dir: &&ConfigDir| dir.files.iter().any(|file| !file.for_tools);
@@ -69,7 +69,7 @@ impl<'a> Template<'a> {
     /// The pod name of a first member that has its own template: no StatefulSet names its pod.
     fn named(&self) -> Option<String> {
         let member = self.members().first()?;
-        (self.part == Part::First).then(|| pod(self.workload, member))
+        (self.part == PodSet::First).then(|| pod(self.workload, member))
     }
 
     /// The `template` of the controller that keeps the pods running.
@@ -91,9 +91,9 @@ impl<'a> Template<'a> {
         // A changed file changes the template, and a changed template recreates the pods, one after the other.
         let digest = (!self.data.is_empty()).then(|| self.digest());
         // So does another recipe, whose image keeps its name.
-        let recipe = self.workload.build.as_ref();
-        let recipe = recipe.map(|build| short_digest(&build.recipe));
-        let digests = [("config", digest), ("recipe", recipe)].into_iter();
+        let dockerfile = self.workload.build.as_ref();
+        let dockerfile = dockerfile.map(|build| short_digest(&build.dockerfile));
+        let digests = [("config", digest), ("recipe", dockerfile)].into_iter();
         let digests = digests.filter_map(|(name, digest)| Some((identity.mark(name), digest?)));
         let metadata = map([("labels", labels)]).with_filled("annotations", map(digests));
         map([("metadata", metadata), ("spec", self.spec())])
@@ -122,7 +122,7 @@ impl<'a> Template<'a> {
             true => super::address::of_migration(workload),
             false => workload.name.to_string(),
         };
-        let first = [self.fill_secrets(), self.migration_gate(), self.entrance()];
+        let first = [self.fill_secrets(), self.migration_gate(), self.wrapper()];
         let restart = match workload.kind {
             Kind::Service => None,
             Kind::Task { .. } if !self.is_migration => Some("OnFailure"),
@@ -142,7 +142,7 @@ impl<'a> Template<'a> {
             // The pause process of the pod then reaps zombie processes.
             .with_some("shareProcessNamespace", workload.init.then_some(true))
             .with("terminationGracePeriodSeconds", grace)
-            .with("securityContext", self.rights())
+            .with("securityContext", self.security_context())
             // Per-host agents use the host's network: they read its metrics and are scraped at its address.
             .with_some("hostNetwork", of_hosts.then_some(true))
             .with_some("dnsConfig", (!of_hosts).then(names))
@@ -157,7 +157,7 @@ impl<'a> Template<'a> {
 
     /// The rights of all processes in a pod. If the description sets no user, the image decides. It then has to name a numeric
     /// user that is not root: Kubernetes does not start the program otherwise.
-    fn rights(&self) -> Node {
+    fn security_context(&self) -> Node {
         let user = identity(self.workload);
         let sysctls = self.workload.kernel.iter();
         let sysctls = sysctls.map(|setting| valued(setting.key, &setting.value));
@@ -240,18 +240,18 @@ impl<'a> Template<'a> {
         let arguments = workload.command.iter();
         let arguments = arguments.map(|text| self.templated(text).text);
         let processor = match workload.volumes.is_empty() {
-            true => LEAST,
-            false => LEAST_OF_STORES,
+            true => CPU_REQUEST,
+            false => STORE_CPU_REQUEST,
         };
         let settings = self.settings();
         let entrypoint = match self.is_migration {
             true => &settings.migration_entrypoint,
             false => &settings.entrypoint,
         };
-        let words = [&entrypoint[..], &workload.command[..]].concat();
+        let args = [&entrypoint[..], &workload.command[..]].concat();
         let entrypoint = match &entrypoint[..] {
             [] => seq(workload.program),
-            words => seq(words.iter().map(|word| self.templated(word).text)),
+            args => seq(args.iter().map(|word| self.templated(word).text)),
         };
         let pull_policy = match self.filler.plan.may_pull(workload) {
             true => "IfNotPresent",
@@ -263,7 +263,7 @@ impl<'a> Template<'a> {
             .with("imagePullPolicy", pull_policy)
             .with_filled("command", entrypoint)
             .with_filled("args", seq(arguments))
-            .with_filled("env", self.environment(&words, &workload.env))
+            .with_filled("env", self.environment(&args, &workload.env))
             .with_filled("ports", seq(ports))
             .with("resources", resources(workload.resources.memory, processor))
             .with_some("startupProbe", self.startup())
@@ -305,7 +305,7 @@ impl<'a> Template<'a> {
                 }
             }
         }
-        let own_name = format!("{}{OWN_NAME}", identity.reserved());
+        let own_name = format!("{}{POD_NAME_VARIABLE}", identity.reserved());
         let mut known = None;
         if self.directories.iter().any(|directory| directory.of_member) {
             known = self.named().map(|name| valued(&own_name, &name));
@@ -329,9 +329,9 @@ impl<'a> Template<'a> {
     fn draining(&self) -> Option<Duration> {
         const PROPAGATION: Duration = Duration::secs(5);
         // Kubernetes cannot tell when the last request has ended, so every pod waits this long.
-        const LONGEST: Duration = Duration::secs(60);
+        const MAX_DURATION: Duration = Duration::secs(60);
         let workload = self.workload;
-        let requests = workload.stop.needed.min(LONGEST);
+        let requests = workload.stop.needed.min(MAX_DURATION);
         let is_served = workload.gate.is_some() && workload.stop.signal.is_none();
         (is_served && (workload.members.len() > 1 || is_deployment(self.filler.plan, workload)))
             .then(|| Duration::millis(PROPAGATION.as_millis() + requests.as_millis()))
@@ -353,7 +353,7 @@ impl<'a> Template<'a> {
 }
 
 /// The same for a member with data. Without it, a database would have no more than an exporter.
-const LEAST_OF_STORES: &str = "100m";
+const STORE_CPU_REQUEST: &str = "100m";
 
 fn from_secret(name: &str, key: &str) -> Node {
     let reference = map([("name", SECRETS), ("key", key)]);

@@ -10,12 +10,12 @@ use crate::targets::k3s::tls::is_tls;
 use crate::yaml::{Node, map, seq};
 
 /// How long a member may fail to answer, for example while it waits for a slow disk. A restart would cost more.
-const LONGEST_PAUSE: Duration = Duration::secs(60);
+const LIVENESS_TIMEOUT: Duration = Duration::secs(60);
 /// How long a member may take until its first answer. A member that reads a large volume is slow, not stuck, and would never
 /// finish if it were restarted meanwhile.
-const LONGEST_START: Duration = Duration::secs(15 * 60);
+const STARTUP_TIMEOUT: Duration = Duration::secs(15 * 60);
 /// How long one run of a setup may take, as on hosts.
-const LONGEST_SETUP: Duration = Duration::secs(120);
+const SETUP_TIMEOUT: Duration = Duration::secs(120);
 
 impl Template<'_> {
     /// The readiness probe: over the network if possible, otherwise a command inside the pod.
@@ -27,9 +27,9 @@ impl Template<'_> {
             (Some(probe), health) => {
                 // A program accepts connections while it still loads its data. Only its health check shows that it is not
                 // ready.
-                let better = health.iter().filter(|_| probe.asks == Ask::Tcp);
+                let better = health.iter().filter(|_| probe.check == Ask::Tcp);
                 let better = better.filter_map(|health| self.inside(health)).next();
-                better.unwrap_or_else(|| self.asked(probe))
+                better.unwrap_or_else(|| self.network_probe(probe))
             }
             (None, Some(health)) => self
                 .inside(health)
@@ -40,9 +40,9 @@ impl Template<'_> {
                 // An application may use such a port for UDP alone.
                 let first =
                     ports.find(|port| !(port.datagrams && self.settings().has_unknown_image))?;
-                self.asked(&Probe {
+                self.network_probe(&Probe {
                     port: first.name.clone(),
-                    asks: Ask::Tcp,
+                    check: Ask::Tcp,
                 })
             }
         };
@@ -53,8 +53,8 @@ impl Template<'_> {
     pub(super) fn live(&self) -> Option<Node> {
         let probe = self.workload.live.as_ref()?;
         // A setup takes the startup probe, and may succeed before the program answers.
-        let delay = self.setup().map(|_| whole_seconds(self.longest_start()));
-        let live = self.timed(self.asked(probe), LONGEST_PAUSE);
+        let delay = self.setup().map(|_| whole_seconds(self.startup_timeout()));
+        let live = self.timed(self.network_probe(probe), LIVENESS_TIMEOUT);
         Some(live.with_some("initialDelaySeconds", delay))
     }
 
@@ -76,46 +76,46 @@ impl Template<'_> {
     pub(super) fn startup(&self) -> Option<Node> {
         self.setup().or_else(|| self.caught_up()).or_else(|| {
             let probe = self.workload.live.as_ref()?;
-            Some(self.timed(self.asked(probe), self.longest_start()))
+            Some(self.timed(self.network_probe(probe), self.startup_timeout()))
         })
     }
 
     /// Keeps a StatefulSet from stopping the next member while this one lags. In a readiness probe, lag would take it from its clients.
     fn caught_up(&self) -> Option<Node> {
         const PERIOD: u64 = 5;
-        let words = self.workload.internal.startup_check.as_ref()?;
-        let words = words
+        let args = self.workload.internal.startup_check.as_ref()?;
+        let args = args
             .iter()
             .map(|text| self.filler.probed(self.workload, self.members(), text));
-        let command = seq(words.collect::<Option<Vec<String>>>()?);
+        let command = seq(args.collect::<Option<Vec<String>>>()?);
         let probe = map([("exec", map([("command", command)]))])
             .with("periodSeconds", int(PERIOD))
             .with("timeoutSeconds", 60)
             .with(
                 "failureThreshold",
-                int(self.longest_start().as_secs() / PERIOD),
+                int(self.startup_timeout().as_secs() / PERIOD),
             );
         Some(probe)
     }
 
-    fn longest_start(&self) -> Duration {
-        let described = self.workload.start_timeout.unwrap_or(LONGEST_START);
-        described.max(LONGEST_START)
+    fn startup_timeout(&self) -> Duration {
+        let described = self.workload.start_timeout.unwrap_or(STARTUP_TIMEOUT);
+        described.max(STARTUP_TIMEOUT)
     }
 
     /// The setup of a service, as a probe.
     fn setup(&self) -> Option<Node> {
         const PERIOD: u64 = 5;
-        let words = &self.settings().setup;
-        (!words.is_empty() && !self.is_migration).then(|| {
-            let command = seq(words.iter().map(|word| {
+        let args = &self.settings().setup;
+        (!args.is_empty() && !self.is_migration).then(|| {
+            let command = seq(args.iter().map(|word| {
                 let word = self.filler.probed(self.workload, self.members(), word);
                 word.expect("a checked plan has the same setup for all members of a part")
             }));
-            let failures = self.longest_start().as_secs() / PERIOD;
+            let failures = self.startup_timeout().as_secs() / PERIOD;
             map([("exec", map([("command", command)]))])
                 .with("periodSeconds", int(PERIOD))
-                .with("timeoutSeconds", whole_seconds(LONGEST_SETUP))
+                .with("timeoutSeconds", whole_seconds(SETUP_TIMEOUT))
                 .with("failureThreshold", int(failures))
         })
     }
@@ -135,16 +135,16 @@ impl Template<'_> {
 
     /// The health check of a member, as a command inside its pod; `None` if the command differs between members.
     fn inside(&self, health: &Health) -> Option<Node> {
-        let words = health.command.iter();
-        let words = words.map(|text| self.filler.probed(self.workload, self.members(), text));
-        let words: Option<Vec<String>> = words.collect();
-        Some(map([("exec", map([("command", seq(words?))]))]))
+        let args = health.command.iter();
+        let args = args.map(|text| self.filler.probed(self.workload, self.members(), text));
+        let args: Option<Vec<String>> = args.collect();
+        Some(map([("exec", map([("command", seq(args?))]))]))
     }
 
     /// A probe over the network. Kubernetes verifies no certificate in it.
-    fn asked(&self, probe: &Probe) -> Node {
+    fn network_probe(&self, probe: &Probe) -> Node {
         let port = ("port", Node::str(probe.port.as_ref()));
-        match &probe.asks {
+        match &probe.check {
             Ask::Http(path) => {
                 let scheme = is_tls(self.workload, &probe.port).then_some("HTTPS");
                 let get = map([("path", Node::str(path.as_str())), port]);

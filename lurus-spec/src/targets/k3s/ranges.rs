@@ -9,7 +9,7 @@ use crate::component::Rule;
 use crate::literal::{Cidr, Ip};
 use crate::localization::Words;
 use crate::model::{Inventory, Network};
-use crate::plan::{Outside, Plan, Platform as _};
+use crate::plan::{ExternalClients, Plan, Platform as _};
 use crate::report::{Origin, Report};
 use crate::targets::k3s::K3s;
 
@@ -74,8 +74,8 @@ pub(super) fn callers(plan: &Plan, rule: &Rule, otherwise: &Origin, report: &mut
         .ingress
         .iter()
         .filter_map(|opening| match opening.from {
-            Outside::Network(network) => Some(network),
-            Outside::Anyone => None,
+            ExternalClients::Network(network) => Some(network),
+            ExternalClients::Anyone => None,
         });
     let of_edges = plan.edges.iter().map(|edge| &edge.access);
     let of_edges = of_edges.flat_map(|access| access.open_to.iter().chain(&access.proxies));

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use crate::targets::Kept;
+use crate::targets::PersistentVolumes;
 use crate::yaml;
 
 /// Objects by kind and name.
@@ -24,22 +24,22 @@ pub fn objects(text: &str) -> Result<Option<Objects>, String> {
 }
 
 /// The volumes in a manifest, with their members: each volume is reserved for the claim of one member.
-pub(super) fn kept(path: &str, text: &str) -> Result<Kept, String> {
-    let mut kept = Kept::default();
+pub(super) fn read_storage(path: &str, text: &str) -> Result<PersistentVolumes, String> {
+    let mut stored = PersistentVolumes::default();
     if !path.ends_with(".yaml") {
-        return Ok(kept);
+        return Ok(stored);
     }
     for ((kind, name), object) in objects(text)?.unwrap_or_default() {
         match kind.as_str() {
             "Namespace" => {
                 let stop = format!("kubectl delete namespace/{name}");
-                kept.spaces.insert(format!("namespace {name}"), stop);
+                stored.spaces.insert(format!("namespace {name}"), stop);
             }
             "PersistentVolume" => {
                 let claim = object["spec"]["claimRef"]["name"].as_str();
                 let users = claim.into_iter().map(str::to_owned);
-                kept.members.extend(users.clone());
-                kept.volumes.entry(name).or_default().extend(users);
+                stored.members.extend(users.clone());
+                stored.volumes.entry(name).or_default().extend(users);
             }
             "PersistentVolumeClaim" => {
                 let [class, host] = [
@@ -48,11 +48,11 @@ pub(super) fn kept(path: &str, text: &str) -> Result<Kept, String> {
                 ]
                 .map(|text| text.as_str().unwrap_or_default());
                 let volume = format!("{class}/{host}/{name}");
-                kept.members.insert(name.clone());
-                kept.volumes.entry(volume).or_default().insert(name);
+                stored.members.insert(name.clone());
+                stored.volumes.entry(volume).or_default().insert(name);
             }
             _ => {}
         }
     }
-    Ok(kept)
+    Ok(stored)
 }

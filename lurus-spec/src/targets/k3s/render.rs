@@ -7,10 +7,10 @@ use crate::literal::Name;
 use crate::plan::{Cost, Edge, Plan, Symbol, Workload};
 use crate::targets::k3s::address::{self, host_namespace, is_deployment, namespace};
 use crate::targets::k3s::bootstrap;
-use crate::targets::k3s::dockerfile::recipes;
+use crate::targets::k3s::dockerfile::image_builds;
 use crate::targets::k3s::metadata::head;
 use crate::targets::k3s::pod::Template;
-use crate::targets::k3s::symbols::{Filler, of_files, of_template};
+use crate::targets::k3s::symbols::{SymbolResolver, of_files, of_template};
 use crate::targets::k3s::topology::Release;
 use crate::targets::k3s::{
     acme, edge, flux, group, middleware, migration, network, node, ownership, script, storage,
@@ -19,8 +19,8 @@ use crate::yaml::{Node, document, documents, map};
 
 pub(super) fn render(plan: &Plan) -> FileTree {
     let mut tree = FileTree::default();
-    let mut filler = Filler::of(plan);
-    let asked = asked(&filler);
+    let mut filler = SymbolResolver::of(plan);
+    let asked = groups_needing_service(&filler);
     let mut resources = Vec::new();
     let header = header(&plan.cluster);
     let mut manifest = |path: String, mut objects: Vec<Node>, impact: Impact| {
@@ -31,7 +31,7 @@ pub(super) fn render(plan: &Plan) -> FileTree {
             ownership::mark(plan, object);
         }
         let file = File::with_impact(documents(&header, &objects), impact);
-        tree.put(&path, file);
+        tree.add(&path, file);
         resources.push(path);
     };
     let nobody = Impact::default;
@@ -82,21 +82,21 @@ pub(super) fn render(plan: &Plan) -> FileTree {
     let parts = flux::parts(&resources);
     let whole = ("kustomization.yaml", flux::kustomization(resources));
     for (path, kustomization) in parts.into_iter().chain([whole]) {
-        tree.put(path, File::text(document(&header, &kustomization)));
+        tree.add(path, File::text(document(&header, &kustomization)));
     }
-    for recipe in recipes(plan) {
-        let text = format!("# {header}\n{}", recipe.text);
-        let impact = recreates(recipe.users.iter().copied());
-        let path = format!("{}/Dockerfile", recipe.folder(plan));
-        tree.put(path, File::with_impact(text, impact));
+    for dockerfile in image_builds(plan) {
+        let text = format!("# {header}\n{}", dockerfile.text);
+        let impact = recreates(dockerfile.users.iter().copied());
+        let path = format!("{}/Dockerfile", dockerfile.folder(plan));
+        tree.add(path, File::with_impact(text, impact));
     }
     let prune = (ownership::PRUNE, ownership::prune_script(plan));
     for (path, text) in script::scripts(plan).into_iter().chain([prune]) {
-        tree.put(path, File::text(format!("# {header}\n{text}")));
+        tree.add(path, File::text(format!("# {header}\n{text}")));
     }
     for (workload, own) in plan.migrations() {
         let text = migration::script_text(plan, workload, own, &filler.migrations[&workload.name]);
-        tree.put(
+        tree.add(
             crate::targets::migration::script(workload),
             File::text(text),
         );
@@ -107,19 +107,19 @@ pub(super) fn render(plan: &Plan) -> FileTree {
             cost: Cost::Reload(acme::apply_issuers(plan)),
             ..Impact::default()
         };
-        tree.put(
+        tree.add(
             acme::ISSUERS,
             File::with_impact(documents(&header, &issuers), impact),
         );
         // Without it, Flux would take the files of the hosts in that folder for manifests.
         let only = flux::kustomization(["issuers.yaml".to_owned()]);
         let only = File::text(document(&header, &only));
-        tree.put("bootstrap/kustomization.yaml", only);
+        tree.add("bootstrap/kustomization.yaml", only);
     }
     let text = format!("# {header}\n{}", node::script::text(plan));
-    tree.put(node::script::PATH, File::text(text));
+    tree.add(node::script::PATH, File::text(text));
     for (path, file) in bootstrap::files(plan) {
-        tree.put(&path, file);
+        tree.add(&path, file);
     }
     tree
 }
@@ -147,13 +147,13 @@ fn space(plan: &Plan, name: String, level: &str) -> Node {
 }
 
 /// The groups that need a Service for any member: another component, or a user through the edge, connects to any of them.
-fn asked<'a>(filler: &Filler<'a>) -> BTreeSet<&'a Name> {
+fn groups_needing_service<'a>(filler: &SymbolResolver<'a>) -> BTreeSet<&'a Name> {
     let plan: &'a Plan = filler.plan;
     let routed = plan.edges.iter().flat_map(Edge::groups);
-    let mut asked: BTreeSet<&Name> = routed.map(|(group, _)| group).collect();
+    let mut checked_groups: BTreeSet<&Name> = routed.map(|(group, _)| group).collect();
     for workload in &plan.workloads {
         if is_deployment(plan, workload) && plan.flows.iter().any(|flow| flow.to == workload.name) {
-            asked.insert(&workload.name);
+            checked_groups.insert(&workload.name);
         }
         for symbol in of_template(workload).into_iter().chain(&of_files(workload)) {
             let (other, each) = match symbol {
@@ -176,11 +176,11 @@ fn asked<'a>(filler: &Filler<'a>) -> BTreeSet<&'a Name> {
                 | Symbol::SecretInUrl(_) => continue,
             };
             if each || !filler.is_of_same_component(workload, other) {
-                asked.extend(plan.workload(other).map(|other| &other.name));
+                checked_groups.extend(plan.workload(other).map(|other| &other.name));
             }
         }
     }
-    asked
+    checked_groups
 }
 
 /// A change that gives all members of these workloads new pods.

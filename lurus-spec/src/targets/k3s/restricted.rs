@@ -3,7 +3,7 @@
 use crate::localization::listed;
 use crate::plan::Plan;
 use crate::report::Report;
-use crate::targets::k3s::check::CANNOT_GIVE;
+use crate::targets::k3s::check::UNSUPPORTED;
 use crate::targets::k3s::findings::{omit, origin};
 
 const STANDARD: &str = "the pod security standard `restricted` forbids it";
@@ -18,7 +18,7 @@ pub(super) fn check(plan: &Plan, report: &mut Report) {
                 .map(|set| set.origin.clone())
                 .or_else(|| origin(workload));
             report.extend(place.map(|place| {
-                CANNOT_GIVE
+                UNSUPPORTED
                     .error(format!("on `k3s`, `{}` cannot have {what}", workload.name))
                     .primary(place, why.to_owned())
                     .help(format!(

@@ -7,7 +7,7 @@ use serde::Serialize;
 use crate::plan::Plan;
 use crate::targets::k3s::address::{self, is_deployment, namespace};
 use crate::targets::k3s::storage;
-use crate::targets::k3s::symbols::OWN_NAME;
+use crate::targets::k3s::symbols::POD_NAME_VARIABLE;
 use crate::targets::shell;
 use crate::template;
 
@@ -46,12 +46,16 @@ pub(super) fn scripts(plan: &Plan) -> Vec<(&'static str, String)> {
         folder: storage::root(plan),
         taint: OUT_OF_SERVICE,
         mark: identity.mark("stopped"),
-        variable: format!("{}{OWN_NAME}", identity.reserved()),
+        variable: format!("{}{POD_NAME_VARIABLE}", identity.reserved()),
         eraser: address::chosen_class(plan)
             .map_or_default(|_| super::task_wrapper::shell(plan).to_string()),
     };
     let mut templates = vec![(PATH, TEMPLATE)];
-    if plan.workloads.iter().any(|own| is_deployment(plan, own)) {
+    if plan
+        .workloads
+        .iter()
+        .any(|workload| is_deployment(plan, workload))
+    {
         templates.push((INSTANCE, include_str!("instance.sh.hbs")));
     }
     let scripts = templates.into_iter();
@@ -61,17 +65,17 @@ pub(super) fn scripts(plan: &Plan) -> Vec<(&'static str, String)> {
 }
 
 /// The line that does this to a pod.
-pub(super) fn call(plan: &Plan, action: &str, pod: &str, words: &[String]) -> String {
-    line(plan, PATH, action, pod, words)
+pub(super) fn call(plan: &Plan, action: &str, pod: &str, args: &[String]) -> String {
+    line(plan, PATH, action, pod, args)
 }
 
 /// The same for a member of a Deployment.
-pub(super) fn call_instance(plan: &Plan, action: &str, member: &str, words: &[String]) -> String {
-    line(plan, INSTANCE, action, member, words)
+pub(super) fn call_instance(plan: &Plan, action: &str, member: &str, args: &[String]) -> String {
+    line(plan, INSTANCE, action, member, args)
 }
 
-fn line(plan: &Plan, path: &str, action: &str, pod: &str, words: &[String]) -> String {
+fn line(plan: &Plan, path: &str, action: &str, pod: &str, args: &[String]) -> String {
     let script = format!("generated/{}/k3s/{path}", plan.folder);
     let call = ["sh", &script, action, pod].into_iter();
-    shell::line(call.chain(words.iter().map(String::as_str)))
+    shell::line(call.chain(args.iter().map(String::as_str)))
 }

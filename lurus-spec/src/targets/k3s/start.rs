@@ -13,10 +13,10 @@ use crate::targets::k3s::fields::{SECRETS, certificate};
 use crate::targets::k3s::tls::{creation, secret};
 use crate::targets::k3s::topology::Nodes;
 use crate::targets::k3s::{K3s, Node, acme, edge};
-use crate::targets::{BookStep, shell};
+use crate::targets::{RunbookStep, shell};
 
 /// The steps of an operator, from empty hosts to a running system.
-pub(super) fn start(plan: &Plan) -> Vec<BookStep> {
+pub(super) fn start(plan: &Plan) -> Vec<RunbookStep> {
     let all = K3s::nodes(plan);
     let (Some(nodes), Some((first, others))) = (Nodes::of(plan), all.split_first()) else {
         return Vec::new();
@@ -29,22 +29,22 @@ pub(super) fn start(plan: &Plan) -> Vec<BookStep> {
         lines
     };
     let mut steps = vec![
-        BookStep::new(
+        RunbookStep::new(
             "Create the missing secrets:",
             "生成缺少的密钥：",
             format!("cargo xtask secrets {}", plan.folder),
         ),
-        BookStep::rollout(plan, " --on k3s"),
-        BookStep::new(
+        RunbookStep::rollout(plan, " --on k3s"),
+        RunbookStep::new(
             "The rest of this chapter is for hosts on which nothing may start yet, as when you restore a lost site. Copy the firewall \
              rules to each host. They keep SSH open; to be safe, they are rolled back after a minute \
              unless the last line confirms them. Between hosts they admit only the ports that K3S needs; pod traffic does \
              not pass through them. Disable `ufw` and `firewalld`, which would drop traffic that these rules admit:",
             "本章其余内容用于暂时不能启动任何成员的主机（例如恢复丢失的站点时）。把数据包过滤规则分发到各主机，SSH 会保持开放；为保险起见，若一分钟内没有最后一行命令的确认，规则会自动撤回。主机之间只放行 K3S \
              所需的端口；发往 Pod 的流量不经过它。`ufw` 和 `firewalld` 会丢弃此处放行的流量，请停用它们：",
-            each(&all, |node| K3s::filter(plan, node)),
+            each(&all, |node| K3s::load_firewall(plan, node)),
         ),
-        BookStep::new(
+        RunbookStep::new(
             "Create the token that hosts use to join, start the first server, and copy its credentials for Kubernetes. Keep \
              the token like a password. While this server is lost, replace its address in `kubeconfig` with that of another \
              server. To replace a lost host, give the new machine its name and addresses, and run `rollout`. Certificates of \
@@ -62,17 +62,17 @@ pub(super) fn start(plan: &Plan) -> Vec<BookStep> {
         ),
     ];
     let roles = others.chunk_by(|one, next| one.is_server == next.is_server);
-    let joins = roles.map(|own| each(own, |node| [set_up(node), K3s::joined(node)].concat()));
+    let joins = roles.map(|item| each(item, |node| [set_up(node), K3s::joined(node)].concat()));
     let joins: Vec<String> = joins.collect();
     if !joins.is_empty() {
-        steps.push(BookStep::new(
+        steps.push(RunbookStep::new(
             "Start the other hosts, one at a time:",
             "逐台启动其余主机：",
             joins.join("\n"),
         ));
     }
-    steps.push(whole(&nodes));
-    steps.push(BookStep::new(
+    steps.push(health_check_step(&nodes));
+    steps.push(RunbookStep::new(
         "Run CoreDNS on every host. With the single pod that K3S starts, losing its host would stop all name lookups for five minutes:",
         "在每台主机上运行 CoreDNS。K3S 默认只启动一个 Pod，其所在主机丢失后，所有域名解析会中断五分钟：",
         K3s::spread_dns(all.len()).join("\n"),
@@ -97,7 +97,7 @@ pub(super) fn start(plan: &Plan) -> Vec<BookStep> {
         )
     };
     let create = secrets(plan, &folder);
-    steps.push(BookStep::new(english, chinese, create));
+    steps.push(RunbookStep::new(english, chinese, create));
     let apart = host_namespace(plan.identity());
     let of_hosts = plan.workloads.iter().filter(|group| group.is_of_hosts());
     let hosts = of_hosts.map(|group| {
@@ -122,7 +122,7 @@ pub(super) fn start(plan: &Plan) -> Vec<BookStep> {
     let tasks = which.map_or_default(|which| {
         format!("\nkubectl -n {space} wait --for=condition=Complete --timeout=15m job {which}")
     });
-    steps.push(BookStep::new(
+    steps.push(RunbookStep::new(
         "Start everything, and wait until it is ready. Use the same commands for later changes, but look at `cargo xtask \
          diff` first: `apply` also calls objects `configured` that stay as they are. It refuses to change the size of a volume until you delete its StatefulSet with \
          `--cascade=orphan`, which leaves the pods running. `diff` prints that command:",
@@ -136,18 +136,18 @@ pub(super) fn start(plan: &Plan) -> Vec<BookStep> {
         ),
     ));
     if !acme::certificates(plan).is_empty() {
-        steps.push(BookStep::new(
+        steps.push(RunbookStep::new(
             "Install cert-manager, and tell it from which CA to order the certificates:",
             "安装 cert-manager，并告知它向哪个 CA 申请证书：",
             acme::apply_issuers(plan),
         ));
     }
-    steps.extend(reached(plan, &nodes));
+    steps.extend(edge_check_step(plan, &nodes));
     steps
 }
 
 /// How an operator checks that Kubernetes runs, and which losses it survives.
-fn whole(nodes: &Nodes<'_>) -> BookStep {
+fn health_check_step(nodes: &Nodes<'_>) -> RunbookStep {
     let (english, chinese) = if nodes.servers.len() < 3 {
         (
             "Check that every host is `Ready`. Only one server stores the state of Kubernetes. While it is lost, pods keep \
@@ -164,7 +164,7 @@ fn whole(nodes: &Nodes<'_>) -> BookStep {
              `/var/lib/rancher/k3s/server/db/snapshots` 中都有状态快照：",
         )
     };
-    BookStep::new(english, chinese, "kubectl get nodes")
+    RunbookStep::new(english, chinese, "kubectl get nodes")
 }
 
 /// A loop that runs lines for each of these hosts, which have the same role.
@@ -180,7 +180,7 @@ fn each(nodes: &[Node], lines: impl Fn(&Node) -> Vec<String>) -> String {
 }
 
 /// How to check the edge from outside, one name at a time.
-fn reached(plan: &Plan, nodes: &Nodes<'_>) -> Option<BookStep> {
+fn edge_check_step(plan: &Plan, nodes: &Nodes<'_>) -> Option<RunbookStep> {
     let hosts = edge::hosts(plan);
     let (_, address) = nodes.all().find(|(host, _)| hosts.contains(&host.name))?;
     let names = plan.edges.iter().flat_map(|edge| {
@@ -198,7 +198,7 @@ fn reached(plan: &Plan, nodes: &Nodes<'_>) -> Option<BookStep> {
         })
         .collect();
     (!lines.is_empty()).then(|| {
-        BookStep::new(
+        RunbookStep::new(
             "Point your domain names to the hosts with the edge, by DNS or by a load balancer in front of them. Then \
              request each name once. To see whether the edge is ready, run `kubectl -n kube-system rollout status \
              daemonset/traefik`. Use the addresses that the hosts have in Kubernetes. At any other address, such as one that \
@@ -213,7 +213,7 @@ fn reached(plan: &Plan, nodes: &Nodes<'_>) -> Option<BookStep> {
 }
 
 /// Builds the images that are in no registry, and copies them to every host.
-fn images(plan: &Plan, nodes: &[Node]) -> Option<BookStep> {
+fn images(plan: &Plan, nodes: &[Node]) -> Option<RunbookStep> {
     let lines = K3s::builds(plan, "$architecture").into_iter();
     let lines = lines.map(|(image, build)| {
         let copy = |Node { host, .. }: &Node| {
@@ -225,7 +225,7 @@ fn images(plan: &Plan, nodes: &[Node]) -> Option<BookStep> {
     let lines: Vec<String> = lines.collect();
     let first = &nodes.first()?.host;
     (!lines.is_empty()).then(|| {
-        BookStep::new(
+        RunbookStep::new(
             "Build the images that are in no registry, and copy them to the hosts:",
             "构建镜像仓库中没有的镜像，并导入各主机：",
             format!(
@@ -237,11 +237,11 @@ fn images(plan: &Plan, nodes: &[Node]) -> Option<BookStep> {
 }
 
 /// Volumes are directories that must exist.
-fn folders(plan: &Plan, folder: &str) -> Option<BookStep> {
+fn folders(plan: &Plan, folder: &str) -> Option<RunbookStep> {
     let lines: Vec<String> = K3s::directories(plan).into_values().collect();
-    let (english, chinese) = when_lost(plan, folder);
+    let (english, chinese) = site_restore_notes(plan, folder);
     (!lines.is_empty()).then(|| {
-        BookStep::new(
+        RunbookStep::new(
             format!(
                 "Create the directories in which members keep their data.{english} If the claim of a volume is deleted, the volume keeps \
                  its data, but waits for that old claim. To give it to the new claim with the same name, run `kubectl patch pv \
@@ -257,7 +257,7 @@ fn folders(plan: &Plan, folder: &str) -> Option<BookStep> {
 }
 
 /// What is different when a lost site comes back from its backups. A member cannot start before its directories exist.
-fn when_lost(plan: &Plan, folder: &str) -> (String, String) {
+fn site_restore_notes(plan: &Plan, folder: &str) -> (String, String) {
     let mut procedures = plan.operations.values().flatten();
     if !procedures.any(|procedure| procedure.kind == ProcedureKind::Recovery) {
         return (String::new(), String::new());
@@ -297,10 +297,10 @@ fn secrets(plan: &Plan, folder: &str) -> String {
 /// generated files of the cluster.
 pub(super) fn creations(plan: &Plan, folder: &str) -> Vec<(String, String)> {
     let space = namespace(plan.identity());
-    let create = |words: &[&str]| {
+    let create = |args: &[&str]| {
         let kubectl = ["kubectl", "-n", &space, "create", "secret"];
         let print = ["--dry-run=client", "-o", "yaml"];
-        shell::line(kubectl.iter().chain(words).chain(&print))
+        shell::line(kubectl.iter().chain(args).chain(&print))
     };
     let mut all = Vec::new();
     if !plan.secrets.is_empty() {

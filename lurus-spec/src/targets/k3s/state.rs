@@ -31,7 +31,7 @@ const ANSWERED: &str = "|| [ $? -eq 1 ]";
 
 /// A Secret whose values an operator has in files.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Given {
+pub struct ProvidedSecret {
     /// A file without which its values are not here.
     pub file: String,
     /// Whether it has the variables of members, which only a rotation may change.
@@ -39,7 +39,7 @@ pub struct Given {
     /// The line that compares it with Kubernetes. [`versions`] reads the answer, in which values are hidden.
     pub compare: String,
     /// The line that gives Kubernetes the values.
-    pub give: String,
+    pub apply_command: String,
     /// The lines that print `differs` if Kubernetes has other values, and fail if that cannot be told. They change nothing.
     pub differs: String,
 }
@@ -65,8 +65,8 @@ impl K3s {
         };
         let identity = plan.identity();
         let of_hosts = plan.workloads.iter().any(Workload::is_of_hosts);
-        let beside = of_hosts.then(|| host_namespace(identity));
-        let spaces = std::iter::once(namespace(identity)).chain(beside);
+        let host_namespace_name = of_hosts.then(|| host_namespace(identity));
+        let spaces = std::iter::once(namespace(identity)).chain(host_namespace_name);
         // Traefik may not be installed yet.
         let of_edge = match plan.edges.is_empty() {
             true => String::new(),
@@ -80,10 +80,10 @@ impl K3s {
     }
 
     /// The Secrets whose values an operator has in files. `folder` has the generated files of the cluster.
-    pub fn secrets(plan: &Plan, folder: &str) -> Vec<Given> {
+    pub fn secrets(plan: &Plan, folder: &str) -> Vec<ProvidedSecret> {
         let typed = creations(plan, &format!("generated/{}", plan.folder));
         let secrets = creations(plan, folder).into_iter().zip(typed);
-        let secrets = secrets.map(|((file, create), (_, typed))| Given {
+        let secrets = secrets.map(|((file, create), (_, typed))| ProvidedSecret {
             // 1 is a difference, and more is a failure.
             differs: format!(
                 "made=$({create}) || exit 2\nprintf '%s\\n' \"$made\" | kubectl diff -f - > /dev/null || {{ [ $? -eq 1 ] && echo differs; }}"
@@ -94,13 +94,13 @@ impl K3s {
             compare: format!(
                 "made=$({create}) || exit 2; printf '%s\\n' \"$made\" | {DIFF} - {ANSWERED}"
             ),
-            give: format!("{typed} | kubectl apply -f -"),
+            apply_command: format!("{typed} | kubectl apply -f -"),
         });
         secrets.collect()
     }
 
     /// The line that tells since when Kubernetes has the values of today: times, each as pods have the one of their creation.
-    pub fn given_since(plan: &Plan) -> String {
+    pub fn applied_since(plan: &Plan) -> String {
         let space = namespace(plan.identity());
         let times = "jsonpath={.metadata.managedFields[*].time}";
         let get = ["kubectl", "-n", &space, "get", "secret", SECRETS];

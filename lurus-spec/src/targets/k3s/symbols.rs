@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::literal::{Ip, Name};
 use crate::model::Identity;
-use crate::plan::{Index, Member, Piece, Plan, Spelling, Symbol, Text, Workload};
+use crate::plan::{Index, Member, Piece, Plan, SecretEncoding, Symbol, Text, Workload};
 use crate::targets::k3s::address::{
     any, fixed, has_fixed, is_deployment, of_member, of_service, pod,
 };
@@ -16,19 +16,19 @@ use crate::targets::referents::port;
 
 /// The variable with the name of the pod, which is also the member's name. This name and the next three get the reserved
 /// prefix.
-pub(super) const OWN_NAME: &str = "NAME";
+pub(super) const POD_NAME_VARIABLE: &str = "NAME";
 /// The variable with the number of the pod in its group.
-pub(super) const OWN_INDEX: &str = "INDEX";
+pub(super) const POD_INDEX_VARIABLE: &str = "INDEX";
 /// The variable with the name of the host that carries the pod.
-pub(super) const OWN_HOST: &str = "HOST";
+pub(super) const NODE_NAME_VARIABLE: &str = "HOST";
 /// The variable with the address of the pod.
-pub(super) const OWN_IP: &str = "IP";
+pub(super) const POD_IP_VARIABLE: &str = "IP";
 
 /// The label with the number of a pod in its group.
 pub(super) const POD_INDEX: &str = "apps.kubernetes.io/pod-index";
 
 /// A plan, with the values that are computed once for all of it.
-pub(super) struct Filler<'a> {
+pub(super) struct SymbolResolver<'a> {
     pub(super) plan: &'a Plan,
     pub(super) index: Index<'a>,
     pub(super) fixed: BTreeMap<Name, Ip>,
@@ -62,7 +62,7 @@ impl Reference {
     }
 }
 
-impl<'a> Filler<'a> {
+impl<'a> SymbolResolver<'a> {
     pub(super) fn of(plan: &'a Plan) -> Self {
         Self {
             plan,
@@ -95,10 +95,12 @@ impl<'a> Filler<'a> {
                 if member.index == 1 { first } else { others }.clone()
             }
             Symbol::Beside(other, name) => {
-                let address = self.beside(workload, member, other, name);
+                let address = self.colocated_address(workload, member, other, name);
                 format!("{address}:{}", self.port_of(other, name))
             }
-            Symbol::BesideAddress(other, name) => self.beside(workload, member, other, name),
+            Symbol::BesideAddress(other, name) => {
+                self.colocated_address(workload, member, other, name)
+            }
             Symbol::BesidePort(other, name) => self.port_of(other, name),
             Symbol::EachBeside(other, name) => {
                 let service = of_service(cluster, &any(other));
@@ -136,7 +138,7 @@ impl<'a> Filler<'a> {
         for piece in text.pieces() {
             match piece {
                 Piece::Literal(literal) => out.text += &literal.replace('$', "$$"),
-                Piece::Hole(symbol) => self.template(workload, members, symbol, &mut out)?,
+                Piece::Placeholder(symbol) => self.template(workload, members, symbol, &mut out)?,
             }
         }
         Some(out)
@@ -155,7 +157,12 @@ impl<'a> Filler<'a> {
             out.refers.insert(reference);
         };
         let field = |variable, field: &str| Reference::Field(variable, field.to_owned());
-        let index = || field(OWN_INDEX, &format!("metadata.labels['{POD_INDEX}']"));
+        let index = || {
+            field(
+                POD_INDEX_VARIABLE,
+                &format!("metadata.labels['{POD_INDEX}']"),
+            )
+        };
         let of_hosts = workload.is_of_hosts();
         let several = members.len() > 1;
         // Pods of a StatefulSet have the names of their members; pods of per-host agents do not.
@@ -170,20 +177,22 @@ impl<'a> Filler<'a> {
                 refer(out, Reference::Secret(secret.env_name().to_string()));
             }
             Symbol::SecretInUrl(secret) => {
-                let variable = Spelling::InUrl.variable(secret);
+                let variable = SecretEncoding::InUrl.variable(secret);
                 refer(out, Reference::Secret(variable.to_string()));
             }
-            Symbol::OwnHost => refer(out, field(OWN_HOST, "spec.nodeName")),
-            Symbol::OwnIp => refer(out, field(OWN_IP, "status.podIP")),
-            Symbol::OwnAddress if several && of_hosts => refer(out, field(OWN_IP, "status.podIP")),
+            Symbol::OwnHost => refer(out, field(NODE_NAME_VARIABLE, "spec.nodeName")),
+            Symbol::OwnIp => refer(out, field(POD_IP_VARIABLE, "status.podIP")),
+            Symbol::OwnAddress if several && of_hosts => {
+                refer(out, field(POD_IP_VARIABLE, "status.podIP"))
+            }
             Symbol::OwnName if several && of_hosts && called_after_hosts() => {
                 out.text += &format!("{}-", workload.name);
-                refer(out, field(OWN_HOST, "spec.nodeName"));
+                refer(out, field(NODE_NAME_VARIABLE, "spec.nodeName"));
             }
-            Symbol::OwnName if numbered => refer(out, field(OWN_NAME, "metadata.name")),
+            Symbol::OwnName if numbered => refer(out, field(POD_NAME_VARIABLE, "metadata.name")),
             Symbol::OwnIndex if numbered => refer(out, index()),
             Symbol::OwnAddress if numbered => {
-                refer(out, field(OWN_NAME, "metadata.name"));
+                refer(out, field(POD_NAME_VARIABLE, "metadata.name"));
                 let service = of_service(cluster, workload.name.as_str());
                 out.text += &format!(".{service}");
             }
@@ -191,10 +200,10 @@ impl<'a> Filler<'a> {
                 if numbered && self.is_of_same_component(workload, other) =>
             {
                 // One text fits all members only if the n-th member is on the same host as the n-th of the other group.
-                let beside = |member: &Member| self.index.beside(other, &member.host);
+                let colocated = |member: &Member| self.index.member_on_host(other, &member.host);
                 let in_step = members.iter().all(|member| {
-                    let beside = beside(member).filter(|beside| !beside.of_host);
-                    beside.is_some_and(|beside| beside.index == member.index)
+                    let colocated = colocated(member).filter(|colocated| !colocated.of_host);
+                    colocated.is_some_and(|colocated| colocated.index == member.index)
                 });
                 if !in_step {
                     return None;
@@ -245,8 +254,8 @@ impl<'a> Filler<'a> {
             match piece {
                 Piece::Literal(literal) => out += &literal.replace('$', "$$"),
                 // Programs listen on all addresses of the pod.
-                Piece::Hole(Symbol::OwnAddress | Symbol::OwnIp) => out += "127.0.0.1",
-                Piece::Hole(symbol) => {
+                Piece::Placeholder(Symbol::OwnAddress | Symbol::OwnIp) => out += "127.0.0.1",
+                Piece::Placeholder(symbol) => {
                     let mut templated = Templated::default();
                     self.template(workload, members, symbol, &mut templated)?;
                     if !templated.refers.is_empty() {
@@ -261,12 +270,22 @@ impl<'a> Filler<'a> {
 
     /// The address of another workload's member on the same host. If both belong to one component, it is exactly that member.
     /// Otherwise any member of the other component will do.
-    fn beside(&self, workload: &Workload, member: &Member, other: &Name, port: &str) -> String {
+    fn colocated_address(
+        &self,
+        workload: &Workload,
+        member: &Member,
+        other: &Name,
+        port: &str,
+    ) -> String {
         let cluster = self.plan.identity();
         if !self.is_of_same_component(workload, other) {
             return of_service(cluster, &any(other));
         }
-        of_member(cluster, other, self.index.here(other, port, &member.host))
+        of_member(
+            cluster,
+            other,
+            self.index.local_member(other, port, &member.host),
+        )
     }
 
     pub(super) fn is_of_same_component(&self, workload: &Workload, other: &Name) -> bool {
@@ -285,11 +304,11 @@ impl<'a> Filler<'a> {
 /// The symbols in a workload's variables and commands.
 pub(super) fn of_template(workload: &Workload) -> BTreeSet<&Symbol> {
     let texts = workload.arguments().chain(workload.env.values());
-    texts.flat_map(Text::holes).collect()
+    texts.flat_map(Text::placeholders).collect()
 }
 
 /// The symbols in a workload's files.
 pub(super) fn of_files(workload: &Workload) -> BTreeSet<Symbol> {
     let files = workload.all_config().flat_map(|dir| &dir.files);
-    files.flat_map(|file| file.body.holes()).collect()
+    files.flat_map(|file| file.body.placeholders()).collect()
 }

@@ -6,7 +6,7 @@
 use crate::literal::{Image, Size};
 use crate::plan::{Kind, Plan};
 use crate::targets::k3s::address::{any, is_deployment, of_member, of_service};
-use crate::targets::k3s::fields::{LEAST, resources, restricted};
+use crate::targets::k3s::fields::{CPU_REQUEST, resources, restricted};
 use crate::targets::k3s::pod::Template;
 use crate::targets::k3s::topology::IMAGE;
 use crate::yaml::{Node, map, seq};
@@ -16,13 +16,13 @@ const SHELL: &str = "mirrored-library-busybox:1.37.0";
 /// A user that owns nothing.
 const NOBODY: u32 = 65534;
 /// How many seconds a run waits at most. Then its program says itself which server does not answer.
-const LONGEST: u64 = 60;
+const MAX_WAIT: u64 = 60;
 
 impl Template<'_> {
     /// `None` if the pod is started again after a failure, or connects to no other member.
-    pub(super) fn entrance(&self) -> Option<Node> {
+    pub(super) fn wrapper(&self) -> Option<Node> {
         let timeout = match (&self.workload.kind, &self.workload.migration) {
-            (Kind::Scheduled(runs), _) => runs.longest,
+            (Kind::Scheduled(runs), _) => runs.timeout,
             (_, Some(migration)) if self.is_migration => migration.timeout,
             (Kind::Service | Kind::Task { .. }, _) => return None,
         };
@@ -45,7 +45,7 @@ impl Template<'_> {
             return None;
         }
         // A run has to have time left for its work.
-        let longest = LONGEST.min(timeout.as_secs() / 4);
+        let longest = MAX_WAIT.min(timeout.as_secs() / 4);
         let script = format!(
             "end=$(($(date +%s) + {longest})); for server; do until nc -w 2 \"${{server%:*}}\" \"${{server##*:}}\" -e true || [ \"$(date +%s)\" -ge \"$end\" ]; do sleep 1; done; done"
         );
@@ -78,7 +78,7 @@ pub(super) fn helper(
             seq([Node::str("sh"), Node::str("-c"), script, Node::str("sh")]),
         )
         .with_filled("args", seq(arguments))
-        .with("resources", resources(Size::mib(16), LEAST))
+        .with("resources", resources(Size::mib(16), CPU_REQUEST))
         .with("securityContext", rights)
 }
 

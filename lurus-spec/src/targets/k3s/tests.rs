@@ -2,20 +2,20 @@ use std::collections::BTreeSet;
 
 use super::K3s;
 use super::address::fixed;
-use super::dockerfile::recipes;
-use super::host_reserves::kept_back;
+use super::dockerfile::image_builds;
+use super::host_reserves::kubelet_reserved;
 use super::script::{Script, TEMPLATE};
-use super::symbols::{Filler, Reference};
+use super::symbols::{Reference, SymbolResolver};
 use super::topology::{Nodes, Release};
 use crate::component::Cluster;
 use crate::file_tree::TreePath;
 use crate::fixture::{NODES, SIX, Web, cluster, cluster_of_six, file, in_pods, plan, with_images};
 use crate::literal::Name;
 use crate::plan::{
-    Act, Body, Build, ConfigDir, ConfigFile, Cost, Election, KeyCost, Kind, Plan, Platform as _,
-    Runs, Serves, Symbol, Text, Tls, Workload,
+    Body, Build, ConfigDir, ConfigFile, Cost, Election, KeyCost, Kind, MemberAction, Plan,
+    Platform as _, ServerCertificate, Symbol, TaskRuns, Text, Tls, Workload,
 };
-use crate::targets::{BookStep, Target as _, holders};
+use crate::targets::{RunbookStep, Target as _, holders};
 use crate::template::check_against;
 
 /// Six web servers, two on each host.
@@ -48,7 +48,7 @@ fn changed(change: impl FnOnce(&mut Workload)) -> Plan {
 
 /// A text of the template of the group.
 fn templated(plan: &Plan, text: &str) -> Option<(String, BTreeSet<Reference>)> {
-    let filler = Filler::of(plan);
+    let filler = SymbolResolver::of(plan);
     let group = plan.workload(&web()).unwrap();
     let templated = filler.templated(group, &group.members, &Text::from(text))?;
     Some((templated.text, templated.refers))
@@ -133,7 +133,11 @@ fn a_pod_is_called_as_its_member() {
     );
     let command = |act| K3s.command(&plan, member, &act);
     assert_eq!(
-        command(Act::Run(vec!["web".to_owned(), "two words".to_owned()])).unwrap(),
+        command(MemberAction::Run(vec![
+            "web".to_owned(),
+            "two words".to_owned()
+        ]))
+        .unwrap(),
         "kubectl -n lurus-test exec -i web-3 -- web 'two words'"
     );
 }
@@ -141,25 +145,26 @@ fn a_pod_is_called_as_its_member() {
 #[test]
 fn one_member_is_stopped_while_the_others_run_on() {
     let alike = plan(&servers(), "k3s");
-    let check = |plan: &Plan, act: Act, expected: Option<&str>| {
+    let check = |plan: &Plan, act: MemberAction, expected: Option<&str>| {
         let member = &plan.workload(&web()).unwrap().members[0];
         assert_eq!(K3s.command(plan, member, &act).as_deref(), expected);
     };
     let typed = |rest: &str| format!("sh generated/test/k3s/member.sh {rest}");
-    check(&alike, Act::Stop, Some(&typed("stop web-1")));
-    check(&alike, Act::Start, Some(&typed("start web-1")));
-    check(&alike, Act::Restart, Some(&typed("restart web-1")));
-    check(&alike, Act::Erase, Some(&typed("erase web-1")));
-    let instead = || Act::Instead(vec!["web".into(), Symbol::OwnName.into(), "a b".into()]);
+    check(&alike, MemberAction::Stop, Some(&typed("stop web-1")));
+    check(&alike, MemberAction::Start, Some(&typed("start web-1")));
+    check(&alike, MemberAction::Restart, Some(&typed("restart web-1")));
+    check(&alike, MemberAction::Erase, Some(&typed("erase web-1")));
+    let instead =
+        || MemberAction::Instead(vec!["web".into(), Symbol::OwnName.into(), "a b".into()]);
     let line = typed("instead web-1 web web-1 'a b'");
     check(&alike, instead(), Some(&line));
     let scheduled = changed(|group| {
-        let runs = Runs::new("03:00".parse().unwrap(), None);
+        let runs = TaskRuns::new("03:00".parse().unwrap(), None);
         group.kind = Kind::Scheduled(Box::new(runs));
     });
     let line = typed("instead cronjob/web web web-1 'a b'");
     check(&scheduled, instead(), Some(&line));
-    check(&scheduled, Act::Stop, None);
+    check(&scheduled, MemberAction::Stop, None);
     // The first member has a Deployment of its own if it differs.
     let first = changed(|group| {
         let differs = Symbol::FirstElse("a".to_owned(), "b".to_owned());
@@ -167,29 +172,29 @@ fn one_member_is_stopped_while_the_others_run_on() {
     });
     check(
         &first,
-        Act::Stop,
+        MemberAction::Stop,
         Some(
             "kubectl -n lurus-test scale --replicas=0 deployment/web-1\n\
              kubectl -n lurus-test wait --for=delete --timeout=5m pod -l lurus/member=web-1",
         ),
     );
     let start = "kubectl -n lurus-test scale --replicas=1 deployment/web-1";
-    check(&first, Act::Start, Some(start));
+    check(&first, MemberAction::Start, Some(start));
     check(
         &first,
-        Act::Restart,
+        MemberAction::Restart,
         Some(
             "kubectl -n lurus-test rollout restart deployment/web-1\n\
              kubectl -n lurus-test rollout status --timeout=15m deployment/web-1",
         ),
     );
-    check(&first, Act::Erase, None);
+    check(&first, MemberAction::Erase, None);
 }
 
 #[test]
 fn the_script_reads_what_it_is_given() {
-    let mistakes = check_against(TEMPLATE, &Script::default());
-    assert!(mistakes.is_empty(), "{mistakes:?}");
+    let errors = check_against(TEMPLATE, &Script::default());
+    assert!(errors.is_empty(), "{errors:?}");
     let text = file(&servers(), "k3s/member.sh");
     for part in [
         "kubectl -n lurus-test ",
@@ -213,7 +218,7 @@ fn an_election_is_forgotten_with_its_records() {
     });
     let member = &plan.workload(&web()).unwrap().members[0];
     assert_eq!(
-        K3s.command(&plan, member, &Act::Forget).unwrap(),
+        K3s.command(&plan, member, &MemberAction::Forget).unwrap(),
         "kubectl -n lurus-test delete --ignore-not-found endpoints test-web test-web-sync"
     );
 }
@@ -222,18 +227,18 @@ fn an_election_is_forgotten_with_its_records() {
 #[test]
 fn an_image_is_built_once() {
     let mut plan = changed(|group| {
-        let recipe = "FROM web\n".to_owned();
-        group.build = Some(Build { recipe });
+        let dockerfile = "FROM web\n".to_owned();
+        group.build = Some(Build { dockerfile });
     });
     let mut other = plan.workload(&web()).unwrap().clone();
     other.name = "worker".parse().unwrap();
     plan.workloads.push(other);
-    let recipes = recipes(&plan);
-    let [recipe] = &recipes[..] else {
+    let recipes = image_builds(&plan);
+    let [dockerfile] = &recipes[..] else {
         panic!("{} recipes", recipes.len());
     };
     assert_eq!(
-        (recipe.folder(&plan).as_str(), recipe.users.len()),
+        (dockerfile.folder(&plan).as_str(), dockerfile.users.len()),
         ("build/web", 2)
     );
     let steps = K3s.start(&plan);
@@ -251,7 +256,7 @@ fn a_task_is_run_again_by_its_label() {
     });
     let member = &plan.workload(&web()).unwrap().members[0];
     assert_eq!(
-        K3s.command(&plan, member, &Act::Repeat).unwrap(),
+        K3s.command(&plan, member, &MemberAction::Repeat).unwrap(),
         "kubectl -n lurus-test delete job -l app.kubernetes.io/name=web\n\
          kubectl apply -k generated/test/k3s\n\
          kubectl -n lurus-test wait --for=condition=Complete --timeout=15m job -l app.kubernetes.io/name=web\n\
@@ -351,7 +356,7 @@ fn a_server_keeps_back_more_than_an_agent() {
     let kept = |name: &str| {
         let host = plan.inventory.host_named(&name.parse().unwrap()).unwrap();
         assert_eq!(host.memory.to_string(), "16GiB");
-        kept_back(&nodes, host)
+        kubelet_reserved(&nodes, host)
     };
     let system = "system-reserved=memory=819Mi";
     assert_eq!(kept("node-1"), ["kube-reserved=memory=2Gi", system]);
@@ -381,11 +386,11 @@ fn what_belongs_to_a_host_is_called_after_it() {
     let pod = "kubectl -n lurus-test-host get pod -l app.kubernetes.io/name=web \
                --field-selector spec.nodeName=node-2 -o name";
     assert_eq!(
-        command(Act::Run(vec!["web".to_owned()])),
+        command(MemberAction::Run(vec!["web".to_owned()])),
         format!("kubectl -n lurus-test-host exec -i \"$({pod})\" -- web")
     );
     assert_eq!(
-        command(Act::Restart),
+        command(MemberAction::Restart),
         "kubectl -n lurus-test-host delete pod -l app.kubernetes.io/name=web \
          --field-selector spec.nodeName=node-2"
     );
@@ -466,7 +471,7 @@ fn a_start_waits_for_what_stays_and_for_the_end_of_tasks() {
 #[test]
 fn each_cluster_keeps_its_own_token() {
     let steps = K3s.start(&plan(&servers(), "k3s"));
-    let makes = |step: &&BookStep| step.command.contains("openssl rand");
+    let makes = |step: &&RunbookStep| step.command.contains("openssl rand");
     let command = &steps.iter().find(makes).unwrap().command;
     assert!(command.contains("> generated/test/provided/k3s.d/token)"));
 }
@@ -474,7 +479,7 @@ fn each_cluster_keeps_its_own_token() {
 #[test]
 fn the_pods_of_a_group_share_a_secret_with_the_names_of_all() {
     let plan = changed(|web| {
-        let serves = Serves {
+        let serves = ServerCertificate {
             advertises: false,
             renewal: Cost::Nothing,
             fronts: Vec::new(),

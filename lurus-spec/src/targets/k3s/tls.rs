@@ -6,18 +6,18 @@
 use crate::plan::{Plan, PortName, Workload};
 use crate::targets::k3s::K3s;
 use crate::targets::k3s::address::{any, namespace_of, of_service};
-use crate::targets::{Holder, shell};
+use crate::targets::{CertificateHolder, shell};
 use crate::yaml::{Node, map};
 
 /// The Secret with the CA certificate alone. Its users share it, so a new or renamed one needs no new Secret.
-const AUTHORITY: &str = "cluster.ca";
+const CA: &str = "cluster.ca";
 
 /// The name of the Secret of a group. No other has a dot.
 pub(super) fn secret(workload: &Workload) -> String {
     let serves = workload.tls.iter().any(|tls| tls.serves.is_some());
-    match serves || crate::targets::tls::tells(workload) {
+    match serves || crate::targets::tls::exports_metrics(workload) {
         true => format!("{}.tls", workload.name),
-        false => AUTHORITY.to_owned(),
+        false => CA.to_owned(),
     }
 }
 
@@ -35,7 +35,11 @@ pub(super) fn verification(plan: &Plan, workload: &Workload) -> Node {
 }
 
 /// One of the files of a group, and the command that prints its Secret. `folder` has the generated files of the cluster.
-pub(super) fn creation(plan: &Plan, holder: &Holder<'_>, folder: &str) -> (String, String) {
+pub(super) fn creation(
+    plan: &Plan,
+    holder: &CertificateHolder<'_>,
+    folder: &str,
+) -> (String, String) {
     let space = namespace_of(plan.identity(), holder.workload);
     let (own, name) = (
         format!("{folder}/{}", holder.folder),
@@ -62,7 +66,7 @@ impl K3s {
         "kubectl -n kube-node-lease get leases --no-headers -o custom-columns=:spec.renewTime";
 
     /// The lines that give Kubernetes the files of a group. A change of a pod makes its host fetch them at once.
-    pub fn certify(plan: &Plan, holder: &Holder<'_>) -> Vec<String> {
+    pub fn certify(plan: &Plan, holder: &CertificateHolder<'_>) -> Vec<String> {
         let (_, create) = creation(plan, holder, &format!("generated/{}", plan.folder));
         let space = namespace_of(plan.identity(), holder.workload);
         let (group, mark) = (&holder.workload.name, plan.identity().mark("certified"));

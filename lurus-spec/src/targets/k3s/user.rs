@@ -35,7 +35,7 @@ fn known(plan: &Plan, report: &mut Report) {
         let Some(origin) = origin(workload) else {
             continue;
         };
-        let ordered = &plan.delegated.kept_certificates;
+        let ordered = &plan.delegated.retained_certificates;
         let mut mounted = workload.provided.iter();
         let help = if mounted.any(|files| ordered.contains(&files.name)) {
             "the ACME client needs root: write `.certificate(…)` in place of `.acme(…)`, or do not keep the edge on `k3s`"

@@ -9,12 +9,12 @@ use crate::literal::Name;
 use crate::model::{Network, Setting};
 use crate::plan::Plan;
 use crate::report::{Diagnostic, Report};
-use crate::targets::local::WHOLE;
+use crate::targets::local::ROOT_FILE;
 use crate::targets::local::address::{addresses, dynamic_range};
 
-pub(super) const RULES: &[Rule] = &[NO_ROOM, LOCAL_RANGE];
+pub(super) const RULES: &[Rule] = &[NO_CAPACITY, LOCAL_RANGE];
 
-const NO_ROOM: Rule = Rule {
+const NO_CAPACITY: Rule = Rule {
 code: "L0901",
 ensures: "Ensure the local Docker host has an address, a free port and a file name for every member.",
 explain: "\
@@ -27,7 +27,7 @@ Give a network that is too small a shorter prefix, choose a lower port, or give 
 hundreds of hosts does not fit on one machine: write `.without_target(\"local\")` on it, and develop with a smaller cluster
 that has the same components, such as staging.",
 source: "the address pool of a Compose network (`ipam`, `ip_range`); the port numbers of TCP, RFC 9293",
-check: Check::Planned(room),
+check: Check::Planned(check_capacity),
 };
 
 const LOCAL_RANGE: Rule = Rule {
@@ -69,10 +69,11 @@ fn local_ranges(plan: &Plan, report: &mut Report) {
             .members()
             .filter(|(_, it)| it.network == network.name)
             .count();
-        let room = dynamic_range(range).map_or(0, |half| half.hosts().take(members + 1).count());
+        let capacity =
+            dynamic_range(range).map_or(0, |half| half.hosts().take(members + 1).count());
         if !(range.network().addr().is_private() && range.broadcast().addr().is_private()) {
             report.push(finding("is not private").help(help));
-        } else if room <= members {
+        } else if capacity <= members {
             let note = format!("half of it has to hold {members} members and a gateway");
             report.push(
                 finding("is too small")
@@ -96,20 +97,20 @@ fn local_ranges(plan: &Plan, report: &mut Report) {
     }
 }
 
-fn room(plan: &Plan, report: &mut Report) {
+fn check_capacity(plan: &Plan, report: &mut Report) {
     if let Some(finding) = overflow(plan) {
         report.push(finding);
     }
     for workload in plan
         .workloads
         .iter()
-        .filter(|workload| workload.stack.as_str() == WHOLE)
+        .filter(|workload| workload.stack.as_str() == ROOT_FILE)
     {
         for member in workload.members.iter().take(1) {
             report.push(
-                NO_ROOM.error(format!("a stack cannot have the name `{WHOLE}`"))
+                NO_CAPACITY.error(format!("a stack cannot have the name `{ROOT_FILE}`"))
                     .primary(member.origin.clone(), format!("`{}` is in this stack", workload.component))
-                    .help(format!("choose another name: `docker-compose.{WHOLE}.yml` is the file that includes every stack")),
+                    .help(format!("choose another name: `docker-compose.{ROOT_FILE}.yml` is the file that includes every stack")),
             );
         }
     }
@@ -120,7 +121,7 @@ fn overflow(plan: &Plan) -> Option<Diagnostic> {
     let addresses = addresses(plan);
     let (no_address, no_port) = (&addresses.without_address, &addresses.without_port);
     let members = no_port.iter().map(|(name, _)| name).chain(no_address);
-    let lacking = members.collect::<BTreeSet<&Name>>().len();
+    let missing = members.collect::<BTreeSet<&Name>>().len();
     let port = no_port.first().map(|(name, port)| {
         let lacks = format!("no free number up to 65535 for its port {port}, in steps of 100");
         (name, lacks, "choose a lower port")
@@ -130,8 +131,8 @@ fn overflow(plan: &Plan) -> Option<Diagnostic> {
         (name, lacks, "give the network a shorter prefix")
     });
     let all = plan.members().count();
-    let mut finding = NO_ROOM.error(format!(
-        "the target `local` has no room for {lacking} of {all} members"
+    let mut finding = NO_CAPACITY.error(format!(
+        "the target `local` has no room for {missing} of {all} members"
     ));
     let mut fixes = Vec::new();
     for (name, lacks, fix) in port.into_iter().chain(address) {
@@ -148,5 +149,5 @@ fn overflow(plan: &Plan) -> Option<Diagnostic> {
         fixes.join(" and ")
     );
     let note = "`local` runs the members of all hosts on one machine";
-    (lacking > 0).then(|| finding.note(note).help(help))
+    (missing > 0).then(|| finding.note(note).help(help))
 }

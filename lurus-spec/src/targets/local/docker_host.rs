@@ -4,20 +4,20 @@ use std::collections::BTreeSet;
 
 use crate::literal::{Name, Port};
 use crate::plan::{Index, Member, Plan, PortName, Symbol, Workload};
-use crate::targets::compose::{Delivery, Deployed};
+use crate::targets::compose::{Delivery, DeployedMember};
 use crate::targets::local::address::{Addresses, addresses, dynamic_range, of_member};
 use crate::targets::local::machine::PORT_PREFIX;
 use crate::targets::referents::port;
 use crate::yaml::{Node, map, seq};
 
 /// A plan, with the values that are computed once for all of it.
-pub(super) struct Engine<'a> {
+pub(super) struct DockerHost<'a> {
     plan: &'a Plan,
     pub(super) index: Index<'a>,
     pub(super) addresses: Addresses,
 }
 
-impl<'a> Engine<'a> {
+impl<'a> DockerHost<'a> {
     pub(super) fn of(plan: &'a Plan) -> Self {
         Self {
             plan,
@@ -26,7 +26,7 @@ impl<'a> Engine<'a> {
         }
     }
 
-    /// A [one-off service](Deployed::one_off) like the first member, without what only one container can have: its address and ports.
+    /// A [one-off service](DeployedMember::one_off) like the first member, without what only one container can have: its address and ports.
     pub(super) fn one_off(&self, plan: &Plan, workload: &Workload, without: &[&str]) -> Node {
         let networks = seq(self.networks(workload).iter().map(Name::to_string));
         let (first, network) = (&workload.members[0], map([("networks", networks)]));
@@ -42,12 +42,12 @@ impl<'a> Engine<'a> {
         network: Node,
         without: &[&str],
     ) -> Node {
-        let deployed = Deployed {
+        let deployed = DeployedMember {
             plan,
             workload,
             member,
             fill: &|member, symbol| self.fill(member, symbol),
-            beside: &|_| false,
+            is_in_project: &|_| false,
             delivery: Delivery::Replaced,
         };
         deployed.one_off(network, without)
@@ -120,7 +120,8 @@ impl<'a> Engine<'a> {
     }
 
     pub(super) fn fill(&self, member: &Member, symbol: &Symbol) -> String {
-        let beside = |workload: &Name, port: &str| self.index.here(workload, port, &member.host);
+        let colocated =
+            |workload: &Name, port: &str| self.index.local_member(workload, port, &member.host);
         match symbol {
             Symbol::OwnName => member.name.to_string(),
             Symbol::OwnAddress => of_member(self.plan.identity(), member),
@@ -139,11 +140,11 @@ impl<'a> Engine<'a> {
                 if member.index == 1 { first } else { others }.clone()
             }
             Symbol::Beside(workload, name) => {
-                let beside = beside(workload, name);
-                format!("{}:{}", beside.name, port(beside, name))
+                let colocated = colocated(workload, name);
+                format!("{}:{}", colocated.name, port(colocated, name))
             }
-            Symbol::BesideAddress(workload, name) => beside(workload, name).name.to_string(),
-            Symbol::BesidePort(workload, name) => port(beside(workload, name), name),
+            Symbol::BesideAddress(workload, name) => colocated(workload, name).name.to_string(),
+            Symbol::BesidePort(workload, name) => port(colocated(workload, name), name),
             Symbol::Outside(other, name) => {
                 let (_, other) = self.index.named(other);
                 let fixed = self.addresses.fixed.get(&other.name);
@@ -168,7 +169,7 @@ impl<'a> Engine<'a> {
                 .index
                 .serving(workload, name, &member.host)
                 .iter()
-                .map(|beside| format!("{}:{}", beside.name, port(beside, name)))
+                .map(|colocated| format!("{}:{}", colocated.name, port(colocated, name)))
                 .collect::<Vec<_>>()
                 .join(" "),
             Symbol::Secret(_) | Symbol::SecretInUrl(_) => {

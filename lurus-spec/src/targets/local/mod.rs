@@ -16,19 +16,19 @@ mod state;
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use self::docker_host::Engine;
+use self::docker_host::DockerHost;
 use crate::component::Rule;
 use crate::file_tree::FileTree;
 use crate::literal::{Cidr, Name, Port};
 use crate::localization::Words;
 use crate::model::{Identity, Inventory, TargetFeature};
-use crate::plan::{Act, Member, Plan, Platform, PortName, Symbol, Text};
+use crate::plan::{Member, MemberAction, Plan, Platform, PortName, Symbol, Text};
 use crate::targets::compose::{self, command};
-use crate::targets::migration::by_hand;
-use crate::targets::{Access, BookStep, Kept, Names, SecretCopies, Target, each};
+use crate::targets::migration::manual_step;
+use crate::targets::{Access, Names, PersistentVolumes, RunbookStep, SecretCopies, Target, each};
 
 /// The name of the file that includes every stack; no stack may have it.
-const WHOLE: &str = "distributed";
+const ROOT_FILE: &str = "distributed";
 
 /// One engine.
 #[derive(Clone, Copy, Debug)]
@@ -73,7 +73,7 @@ impl Platform for Local {
 
 impl Target for Local {
     fn start_file(&self, _plan: &Plan) -> Option<String> {
-        Some(docker_host::file_name(WHOLE))
+        Some(docker_host::file_name(ROOT_FILE))
     }
 
     fn summary(&self) -> Words {
@@ -83,7 +83,7 @@ impl Target for Local {
         )
     }
 
-    fn start(&self, plan: &Plan) -> Vec<BookStep> {
+    fn start(&self, plan: &Plan) -> Vec<RunbookStep> {
         let up = |stack: &str| format!("docker compose -f {} up --wait", path(plan, stack));
         // Compose sees the other stacks as leftovers, and would advise to remove them.
         let alone = |stack: &str| format!("COMPOSE_IGNORE_ORPHANS=true {}", up(stack));
@@ -92,42 +92,42 @@ impl Target for Local {
         let alone: Vec<String> = stacks.into_iter().map(alone).collect();
         let secrets = compose::local_secrets(&plan.folder);
         let mut steps = vec![
-            BookStep::new(
+            RunbookStep::new(
                 "Create the missing secrets, and look for taken ports. If you move the ports with `LOCAL_PORT_OFFSET`, add it to \
                  each port of this machine in this runbook:",
                 "生成缺少的密钥，并检查端口是否被占用。如果用 `LOCAL_PORT_OFFSET` 平移了端口，本手册中的本机端口都要加上该值：",
                 secrets,
             ),
-            BookStep::new(
+            RunbookStep::new(
                 "Start everything, migrations included:",
                 "启动全部服务，并运行迁移：",
-                up(WHOLE),
+                up(ROOT_FILE),
             ),
-            BookStep::new(
+            RunbookStep::new(
                 "Or start only one stack, without migrations:",
                 "或者只启动某一个 stack（不运行迁移）：",
                 alone.join("\n"),
             ),
-            BookStep::new(
+            RunbookStep::new(
                 "Apply later changes with this command. It does a rolling restart of each group, primary \
                  last. The commands above would recreate all of them at once:",
                 "之后的变更用以下命令应用：它逐个重建同一组的成员，主节点最后；而上面的命令会同时重建全部成员：",
                 format!("cargo xtask up {}", plan.folder),
             ),
         ];
-        steps.extend(by_hand(plan, |workload| {
-            Self::migrate(&path(plan, WHOLE), workload)
+        steps.extend(manual_step(plan, |workload| {
+            Self::migrate(&path(plan, ROOT_FILE), workload)
         }));
         steps
     }
 
-    fn command(&self, plan: &Plan, member: &Member, act: &Act) -> Option<String> {
-        let engine = LazyCell::new(|| Engine::of(plan));
+    fn command(&self, plan: &Plan, member: &Member, act: &MemberAction) -> Option<String> {
+        let engine = LazyCell::new(|| DockerHost::of(plan));
         let fill = |symbol: &Symbol| engine.fill(member, symbol);
         command(
             plan,
             compose::Sudo::No,
-            &path(plan, WHOLE),
+            &path(plan, ROOT_FILE),
             member,
             act,
             &fill,
@@ -136,22 +136,22 @@ impl Target for Local {
 
     fn access(&self, plan: &Plan, member: &Member, access: Access<'_>) -> Option<String> {
         // The container of a scheduled task is removed after each run.
-        self.command(plan, member, &Act::Logs)?;
-        let engine = Engine::of(plan);
+        self.command(plan, member, &MemberAction::Logs)?;
+        let engine = DockerHost::of(plan);
         Some(access.docker(plan, member, &|symbol| engine.fill(member, symbol)))
     }
 
-    fn asks(&self, plan: &Plan, member: &Member, words: &[Text]) -> Option<String> {
-        let engine = Engine::of(plan);
-        let words = words.iter();
-        let words = words.map(|word| word.resolve(|symbol| engine.fill(member, symbol)));
-        self.command(plan, member, &Act::Run(words.collect()))
+    fn query_command(&self, plan: &Plan, member: &Member, args: &[Text]) -> Option<String> {
+        let engine = DockerHost::of(plan);
+        let args = args.iter();
+        let args = args.map(|word| word.resolve(|symbol| engine.fill(member, symbol)));
+        self.command(plan, member, &MemberAction::Run(args.collect()))
     }
 
-    fn commands(&self, plan: &Plan, acts: &[(&Member, &Act)]) -> Vec<String> {
-        let all = compose::alike(acts);
+    fn commands(&self, plan: &Plan, acts: &[(&Member, &MemberAction)]) -> Vec<String> {
+        let all = compose::uniform_action(acts);
         let all = all.and_then(|(act, all)| {
-            compose::at_once(plan, compose::Sudo::No, &path(plan, WHOLE), &all, act)
+            compose::at_once(plan, compose::Sudo::No, &path(plan, ROOT_FILE), &all, act)
         });
         all.map_or_else(
             || each(acts, |member, act| self.command(plan, member, act)),
@@ -175,21 +175,21 @@ impl Target for Local {
         render::render(plan)
     }
 
-    fn kept(&self, path: &str, text: &str) -> Result<Kept, String> {
-        compose::kept(path, text)
+    fn read_storage(&self, path: &str, text: &str) -> Result<PersistentVolumes, String> {
+        compose::read_storage(path, text)
     }
 }
 
 impl Local {
     /// The compose file that includes every stack, from the root of the repository.
     pub fn file(plan: &Plan) -> String {
-        path(plan, WHOLE)
+        path(plan, ROOT_FILE)
     }
 
     /// The line that asks the engine what runs of a cluster, and what its compose file describes. [`compose::answers`] reads the
     /// output.
     pub fn state(plan: &Plan, file: &str) -> String {
-        state::question(plan, file)
+        state::query(plan, file)
     }
 
     /// The number at which each port of a member is published on the loopback address.

@@ -6,13 +6,13 @@ use crate::file_tree::{File, FileTree, header};
 use crate::literal::Name;
 use crate::plan::{Member, Plan, Symbol, Workload};
 use crate::targets::clients::{CLIENTS, clients};
-use crate::targets::compose::{Delivery, Deployed, Scripts, write};
-use crate::targets::local::docker_host::{Engine, file_name};
-use crate::targets::local::{WHOLE, machine, secrets, startup};
+use crate::targets::compose::{Delivery, DeployedMember, Scripts, write};
+use crate::targets::local::docker_host::{DockerHost, file_name};
+use crate::targets::local::{ROOT_FILE, machine, secrets, startup};
 use crate::yaml::{Node, document, map, seq};
 
 pub(super) fn render(plan: &Plan) -> FileTree {
-    let engine = Engine::of(plan);
+    let engine = DockerHost::of(plan);
     let mut tree = FileTree::default();
     let mut stacks: BTreeMap<&Name, Vec<&Workload>> = BTreeMap::new();
     for workload in &plan.workloads {
@@ -26,7 +26,7 @@ pub(super) fn render(plan: &Plan) -> FileTree {
         include.push(match startup::start_order(plan, stack) {
             Some(order) => {
                 let path = format!("start-order.{stack}.yml");
-                tree.put(
+                tree.add(
                     path.clone(),
                     File::text(document(&header(&plan.cluster), &order)),
                 );
@@ -37,22 +37,22 @@ pub(super) fn render(plan: &Plan) -> FileTree {
     }
     let whole = map([("name", plan.identity().project())])
         .with("include", seq(include))
-        .with_filled("services", map(startup::helpers(&engine, plan, WHOLE)));
+        .with_filled("services", map(startup::helpers(&engine, plan, ROOT_FILE)));
     let whole = document(&header(&plan.cluster), &whole);
-    tree.put(file_name(WHOLE), File::text(whole));
-    tree.put(secrets::SCRIPT, secrets::script(plan, &engine.addresses));
-    tree.put(
+    tree.add(file_name(ROOT_FILE), File::text(whole));
+    tree.add(secrets::SCRIPT, secrets::script(plan, &engine.addresses));
+    tree.add(
         machine::CHECK_MACHINE,
         machine::script(plan, &engine.addresses),
     );
-    scripts.put(&mut tree);
-    super::migration::put(&mut tree, plan, &engine);
+    scripts.add_to(&mut tree);
+    super::migration::add_scripts(&mut tree, plan, &engine);
     let fill = |member: &Member, symbol: &Symbol| engine.fill(member, symbol);
-    tree.put(CLIENTS, clients(plan, &engine.index, &fill, &[]));
+    tree.add(CLIENTS, clients(plan, &engine.index, &fill, &[]));
     tree
 }
 
-impl<'a> Engine<'a> {
+impl<'a> DockerHost<'a> {
     fn stack(
         &self,
         tree: &mut FileTree,
@@ -68,12 +68,12 @@ impl<'a> Engine<'a> {
         for workload in workloads {
             let joined = self.networks(workload);
             for member in &workload.members {
-                let deployed = Deployed {
+                let deployed = DeployedMember {
                     plan,
                     workload,
                     member,
                     fill: &fill,
-                    beside: &beside,
+                    is_in_project: &beside,
                     delivery: Delivery::Replaced,
                 };
                 scripts.add(&deployed);

@@ -8,12 +8,12 @@ use std::net::IpAddr;
 use serde::Serialize;
 
 use crate::file_tree::{File, header};
-use crate::model::KeyForm;
-use crate::plan::{Content, Plan, Secret, Spelling};
+use crate::model::KeyFormat;
+use crate::plan::{Content, Plan, Secret, SecretEncoding};
 use crate::targets::local::Local;
 use crate::targets::local::address::Addresses;
 use crate::targets::shell::line;
-use crate::targets::{Holder, holders};
+use crate::targets::{CertificateHolder, holders};
 use crate::template;
 
 pub(super) const SCRIPT: &str = "secrets.sh";
@@ -21,7 +21,7 @@ pub(super) const SCRIPT: &str = "secrets.sh";
 const TEMPLATE: &str = include_str!("secrets.sh.hbs");
 
 /// The form of a secret that asks for none: 256 bits.
-const PASSWORD: KeyForm = KeyForm::Alphanumeric(43);
+const PASSWORD: KeyFormat = KeyFormat::Alphanumeric(43);
 
 /// Values for `secrets.sh.hbs`.
 #[derive(Debug, Serialize)]
@@ -50,7 +50,7 @@ pub(super) fn script(plan: &Plan, addresses: &Addresses) -> File {
         project: plan.identity().project(),
         file: Local::file(plan),
         series: Content::EXPIRY,
-        metrics: Holder::ENDS,
+        metrics: CertificateHolder::ENDS,
         ports: ports.iter().map(ToString::to_string).collect(),
         passwords: passwords(plan),
         certificates: members(plan).into_iter().chain(websites(plan)).collect(),
@@ -59,8 +59,12 @@ pub(super) fn script(plan: &Plan, addresses: &Addresses) -> File {
 }
 
 fn passwords(plan: &Plan) -> Vec<String> {
-    let secrets = || plan.secrets.iter().filter(|own| !plan.is_login(&own.name));
-    let plain = secrets().map(|secret| (&secret.name, Spelling::Plain));
+    let secrets = || {
+        plan.secrets
+            .iter()
+            .filter(|candidate| !plan.is_login(&candidate.name))
+    };
+    let plain = secrets().map(|secret| (&secret.name, SecretEncoding::Plain));
     let used = plan.workloads.iter().flat_map(|group| group.secrets());
     let variables: BTreeMap<_, _> = plain
         .chain(used)
@@ -88,10 +92,10 @@ fn declaration(secret: &Secret) -> String {
         ]);
     }
     let (form, size) = match secret.form.unwrap_or(PASSWORD) {
-        KeyForm::Hex(digits) => ("hex", digits),
-        KeyForm::Alphanumeric(characters) => ("alphanumeric", characters),
-        KeyForm::Base64(bytes) => ("base64", bytes),
-        KeyForm::Base64Url(bytes) => ("base64url", bytes),
+        KeyFormat::Hex(digits) => ("hex", digits),
+        KeyFormat::Alphanumeric(characters) => ("alphanumeric", characters),
+        KeyFormat::Base64(bytes) => ("base64", bytes),
+        KeyFormat::Base64Url(bytes) => ("base64url", bytes),
     };
     line(["generated", &name, &purpose, form, &size.to_string()])
 }
@@ -99,7 +103,7 @@ fn declaration(secret: &Secret) -> String {
 /// The calls for TLS between members.
 fn members(plan: &Plan) -> Vec<String> {
     let holders = holders(&Local, plan);
-    let authority = holders.first().map(|_| "authority".to_owned());
+    let ca = holders.first().map(|_| "authority".to_owned());
     let certificates = holders.iter().map(|holder| {
         let names = alternative_names(holder.names.iter().map(String::as_str));
         match holder.tls.serves {
@@ -107,9 +111,9 @@ fn members(plan: &Plan) -> Vec<String> {
             None => format!("client {}", holder.name),
         }
     });
-    let reporting = holders.iter().filter(|holder| holder.tells());
+    let reporting = holders.iter().filter(|holder| holder.exports_metrics());
     let metrics = reporting.map(|holder| format!("metrics {}", holder.name));
-    let calls = authority.into_iter().chain(certificates);
+    let calls = ca.into_iter().chain(certificates);
     calls.chain(metrics).collect()
 }
 

@@ -6,18 +6,18 @@
 use crate::literal::Name;
 use crate::plan::{self, Kind, Member, Plan, Text, Workload};
 use crate::targets::compose::Helper;
-use crate::targets::local::WHOLE;
-use crate::targets::local::docker_host::Engine;
+use crate::targets::local::ROOT_FILE;
+use crate::targets::local::docker_host::DockerHost;
 use crate::targets::shell;
 use crate::yaml::{Node, map, seq};
 
 /// How many seconds a cluster may take to serve, besides its migrations and the start timeouts of its services.
-const PATIENCE: u64 = 300;
+const TIMEOUT: u64 = 300;
 
 const COMPLETED: &str = "service_completed_successfully";
 
 /// The helpers in the file of a stack, or of the whole cluster.
-pub(super) fn helpers(engine: &Engine<'_>, plan: &Plan, file: &str) -> Vec<(String, Node)> {
+pub(super) fn helpers(engine: &DockerHost<'_>, plan: &Plan, file: &str) -> Vec<(String, Node)> {
     let (mut services, mut awaited) = (Vec::new(), Vec::new());
     for workload in &plan.workloads {
         if matches!(workload.kind, Kind::Task { .. }) && workload.stack.as_str() == file {
@@ -30,7 +30,7 @@ pub(super) fn helpers(engine: &Engine<'_>, plan: &Plan, file: &str) -> Vec<(Stri
             awaited.push((name, workload));
         }
     }
-    for (workload, own) in plan.migrations().filter(|_| file == WHOLE) {
+    for (workload, own) in plan.migrations().filter(|_| file == ROOT_FILE) {
         let service = migration(engine, plan, workload, &own.command);
         let name = Helper::Migration.of(&workload.name);
         if !is_guarded(plan, workload) {
@@ -38,7 +38,7 @@ pub(super) fn helpers(engine: &Engine<'_>, plan: &Plan, file: &str) -> Vec<(Stri
         }
         services.push((name, service));
     }
-    for (workload, member) in with_setup(plan).filter(|_| file == WHOLE) {
+    for (workload, member) in with_setup(plan).filter(|_| file == ROOT_FILE) {
         let name = Helper::Setup.of(&member.name);
         services.push((name.clone(), setup(engine, plan, workload, member)));
         awaited.push((name, workload));
@@ -59,16 +59,20 @@ pub(super) fn helpers(engine: &Engine<'_>, plan: &Plan, file: &str) -> Vec<(Stri
 pub(super) fn start_order(plan: &Plan, stack: &Name) -> Option<Node> {
     let set_up = Vec::from_iter(with_setup(plan));
     let migrating = plan.migrations().map(|(workload, _)| workload);
-    let migrating: Vec<_> = migrating.filter(|own| !is_guarded(plan, own)).collect();
+    let migrating: Vec<_> = migrating
+        .filter(|other_workload| !is_guarded(plan, other_workload))
+        .collect();
     let members = plan.members().filter(|(workload, _)| {
         workload.stack == *stack && !matches!(workload.kind, Kind::Scheduled(_))
     });
     let services = map(members.filter_map(|(workload, member)| {
-        let awaited = migrating.iter().filter(|own| workload.awaits(own));
-        let migrations = awaited.map(|own| Helper::Migration.of(&own.name));
+        let awaited = migrating
+            .iter()
+            .filter(|other_workload| workload.awaits(other_workload));
+        let migrations = awaited.map(|other_workload| Helper::Migration.of(&other_workload.name));
         let setups = set_up
             .iter()
-            .filter(|(own, _)| routes_to(plan, workload, own));
+            .filter(|(other_workload, _)| routes_to(plan, workload, other_workload));
         let setups = setups.map(|(_, one)| Helper::Setup.of(&one.name));
         let needs = depends_on(migrations.chain(setups).map(|name| (name, COMPLETED)));
         (!needs.is_empty()).then(|| (member.name.to_string(), map([("depends_on", needs)])))
@@ -83,17 +87,17 @@ fn with_setup(plan: &Plan) -> impl Iterator<Item = (&Workload, &Member)> {
 
 /// Whether a workload may bring users to a service.
 fn routes_to(plan: &Plan, workload: &Workload, service: &Workload) -> bool {
-    let mut turns = plan.order.iter();
+    let mut start_steps = plan.order.iter();
     workload.connections.is_none()
-        && turns.any(|turn| {
-            turn.component == workload.component
-                && !turn.watches
-                && turn.after.contains(&service.component)
+        && start_steps.any(|start_step| {
+            start_step.component == workload.component
+                && !start_step.watches
+                && start_step.after.contains(&service.component)
         })
 }
 
 /// Compose cannot run a command in a member, so a second container shares its network. Docker repeats it, as the image may have no shell.
-fn setup(engine: &Engine<'_>, plan: &Plan, workload: &Workload, member: &Member) -> Node {
+fn setup(engine: &DockerHost<'_>, plan: &Plan, workload: &Workload, member: &Member) -> Node {
     // Docker doubles its delay from 0.1 s, which takes ten tries to reach its limit of a minute.
     let start = workload.start_timeout.map_or(0, |time| time.as_secs());
     let restart = format!("on-failure:{}", 11 + start / 60);
@@ -103,10 +107,10 @@ fn setup(engine: &Engine<'_>, plan: &Plan, workload: &Workload, member: &Member)
     };
     let network = map([("network_mode", format!("service:{}", member.name))]);
     let without = ["entrypoint", "hostname", "extra_hosts"];
-    let words = &workload.container.setup;
+    let args = &workload.container.setup;
     engine
         .one_off_of(plan, workload, member, network, &without)
-        .with("entrypoint", verbatim(engine, member, words))
+        .with("entrypoint", verbatim(engine, member, args))
         .with("restart", restart)
         .with(
             "depends_on",
@@ -116,11 +120,14 @@ fn setup(engine: &Engine<'_>, plan: &Plan, workload: &Workload, member: &Member)
 
 /// Whether a store may refuse the migration. Compose cannot ask the store, so it must not run the migration.
 fn is_guarded(plan: &plan::Plan, migrating: &Workload) -> bool {
-    let mut guards = plan.workloads.iter().flat_map(|own| &own.migration_guards);
+    let mut guards = plan
+        .workloads
+        .iter()
+        .flat_map(|workload| &workload.migration_guards);
     guards.any(|guard| guard.clients.contains(&migrating.component))
 }
 
-fn migration(engine: &Engine<'_>, plan: &Plan, workload: &Workload, command: &[Text]) -> Node {
+fn migration(engine: &DockerHost<'_>, plan: &Plan, workload: &Workload, command: &[Text]) -> Node {
     let first = &workload.members[0];
     let service = match &workload.container.migration_entrypoint[..] {
         [] => engine.one_off(plan, workload, &[]),
@@ -147,10 +154,14 @@ fn migration(engine: &Engine<'_>, plan: &Plan, workload: &Workload, command: &[T
         }
     }
     // Migrations of one image may work on the same tables.
-    let all = plan.migrations().map(|(own, _)| own);
-    let earlier = all.take_while(|own| own.name != workload.name);
-    let earlier = earlier.filter(|own| workload.awaits(own) && !is_guarded(plan, own));
-    needs.extend(earlier.map(|own| (Helper::Migration.of(&own.name), COMPLETED)));
+    let all = plan.migrations().map(|(other_workload, _)| other_workload);
+    let earlier = all.take_while(|other_workload| other_workload.name != workload.name);
+    let earlier = earlier.filter(|other_workload| {
+        workload.awaits(other_workload) && !is_guarded(plan, other_workload)
+    });
+    needs.extend(
+        earlier.map(|other_workload| (Helper::Migration.of(&other_workload.name), COMPLETED)),
+    );
     service.with_filled("depends_on", depends_on(needs))
 }
 
@@ -162,27 +173,33 @@ fn has_probe(workload: &Workload) -> bool {
 fn file_of_probe<'p>(plan: &Plan, workload: &'p Workload) -> &'p str {
     let needs = plan.needs_of(&workload.component);
     let mut all = plan.workloads.iter();
-    match all.any(|own| needs.contains(&own.component) && own.stack != workload.stack) {
-        true => WHOLE,
+    match all.any(|other_workload| {
+        needs.contains(&other_workload.component) && other_workload.stack != workload.stack
+    }) {
+        true => ROOT_FILE,
         false => workload.stack.as_str(),
     }
 }
 
-fn probe(engine: &Engine<'_>, plan: &Plan, workload: &Workload) -> Node {
+fn probe(engine: &DockerHost<'_>, plan: &Plan, workload: &Workload) -> Node {
     let checks = &workload.serving;
     let checked = || checks.keys().filter_map(|name| Some(plan.member(name)?.0));
-    let start = checked().filter_map(|own| own.start_timeout).max();
+    let start = checked()
+        .filter_map(|other_workload| other_workload.start_timeout)
+        .max();
     let migrations = plan
         .migrations()
-        .filter(|(migrating, _)| checked().any(|own| own.awaits(migrating)));
-    let limit = PATIENCE
+        .filter(|(migrating, _)| checked().any(|other_workload| other_workload.awaits(migrating)));
+    let limit = TIMEOUT
         + start.map_or(0, |time| time.as_secs())
-        + migrations.map(|(_, own)| own.seconds()).sum::<u64>();
+        + migrations
+            .map(|(_, other_workload)| other_workload.seconds())
+            .sum::<u64>();
     let mut script = format!("limit={limit}\n{}", include_str!("serves.sh"));
-    for (member, words) in checks {
-        let words = words.iter();
-        let words = words.map(|word| word.resolve(|it| engine.fill(&workload.members[0], it)));
-        script += &format!("serves {member} {}\n", shell::line(words));
+    for (member, args) in checks {
+        let args = args.iter();
+        let args = args.map(|word| word.resolve(|it| engine.fill(&workload.members[0], it)));
+        script += &format!("serves {member} {}\n", shell::line(args));
     }
     // A probe must not hold a member's data. In memory, the image's own volume there leaves nothing behind.
     let data = workload.volumes.iter().map(|volume| volume.mount.clone());
@@ -199,9 +216,9 @@ fn probe(engine: &Engine<'_>, plan: &Plan, workload: &Workload) -> Node {
 }
 
 /// The words for a member, in which Compose replaces no variable.
-fn verbatim(engine: &Engine<'_>, member: &Member, words: &[Text]) -> Node {
+fn verbatim(engine: &DockerHost<'_>, member: &Member, args: &[Text]) -> Node {
     let filled = |word: &Text| word.resolve(|symbol| engine.fill(member, symbol));
-    seq(words.iter().map(|word| filled(word).replace('$', "$$")))
+    seq(args.iter().map(|word| filled(word).replace('$', "$$")))
 }
 
 fn depends_on(needs: impl IntoIterator<Item = (String, &'static str)>) -> Node {

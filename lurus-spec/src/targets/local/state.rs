@@ -9,11 +9,15 @@ use crate::plan::Plan;
 use crate::targets::compose::{self, all_at_once, of_project};
 use crate::targets::shell;
 
-pub(super) fn question(plan: &Plan, file: &str) -> String {
+pub(super) fn query(plan: &Plan, file: &str) -> String {
     let [containers, (name, mut services)] = of_project(plan, file);
     // In older releases of Compose, a digest covers `depends_on`, unless the container is created with `--no-deps`. So a member that
     // waits for a migration or a setup has two valid digests. The last is that of `cargo xtask up`, and the file of its stack gives it.
-    let mut stacks: BTreeSet<&Name> = plan.workloads.iter().map(|own| &own.stack).collect();
+    let mut stacks: BTreeSet<&Name> = plan
+        .workloads
+        .iter()
+        .map(|workload| &workload.stack)
+        .collect();
     stacks.retain(|stack| startup::start_order(plan, stack).is_some());
     let folder = file.rsplit_once('/').map_or(".", |(folder, _)| folder);
     for stack in &stacks {

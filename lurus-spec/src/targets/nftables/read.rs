@@ -1,10 +1,10 @@
-//! Reads back the rules that [`Accept`](super::Accept) prints, so that `diff` can compare two firewalls.
+//! Reads back the rules that [`AcceptRule`](super::AcceptRule) prints, so that `diff` can compare two firewalls.
 
 use crate::literal::{Cidr, Ip};
 
 /// Callers that a firewall lets connect to a port of a group.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Admitted<'t> {
+pub struct AllowedCallers<'t> {
     /// The group that listens there, from the comment above its rules.
     pub group: &'t str,
     /// The interfaces, as the rule lists them; empty for all.
@@ -17,7 +17,7 @@ pub struct Admitted<'t> {
     pub port: &'t str,
 }
 
-impl<'t> Admitted<'t> {
+impl<'t> AllowedCallers<'t> {
     /// What the text of an `nftables.conf` admits to members. Rules for SSH and `open_ports` are left out.
     pub fn read(firewall: &'t str) -> Vec<Self> {
         let mut all = Vec::new();
@@ -65,7 +65,7 @@ fn network(caller: &str) -> Option<Cidr> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::targets::nftables::{Accept, Callers, Packets};
+    use crate::targets::nftables::{AcceptRule, Callers, Traffic};
 
     #[test]
     fn every_printed_rule_is_read_back() {
@@ -78,14 +78,14 @@ mod tests {
         let interfaces: [(&'static [&'static str], &str); 2] = [(&[], ""), (&["cni0"], "\"cni0\"")];
         for (callers, networks) in callers {
             for (interfaces, over) in interfaces {
-                let accept = Accept {
+                let accept = AcceptRule {
                     over: interfaces,
                     from: (&callers).into(),
                     to: Some([10, 0, 1, 13].into()),
-                    what: Packets::Tcp(["80", "443"].map(|port| port.parse().unwrap()).into()),
+                    traffic: Traffic::Tcp(["80", "443"].map(|port| port.parse().unwrap()).into()),
                 };
                 let expected = networks.iter().flat_map(|&from| {
-                    ["80", "443"].map(|port| Admitted {
+                    ["80", "443"].map(|port| AllowedCallers {
                         group: "web",
                         over,
                         from,
@@ -94,7 +94,7 @@ mod tests {
                     })
                 });
                 let printed = format!("  # web\n  {accept}\n");
-                assert_eq!(Admitted::read(&printed), expected.collect::<Vec<_>>());
+                assert_eq!(AllowedCallers::read(&printed), expected.collect::<Vec<_>>());
             }
         }
     }

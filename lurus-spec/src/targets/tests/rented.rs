@@ -2,7 +2,7 @@
 
 use crate::compile::compile;
 use crate::component::Cluster;
-use crate::fixture::{NODES, Web, book, cluster, codes, file, in_pods, plan, with_host};
+use crate::fixture::{NODES, Web, cluster, codes, file, in_pods, plan, runbook_text, with_host};
 use crate::literal::Cidr;
 use crate::model::{Host, Inventory, Network};
 use crate::plan::checked;
@@ -161,7 +161,7 @@ fn a_host_may_have_the_first_address_of_a_network_without_a_gateway() {
     );
     assert!(codes(&cluster).is_empty());
     assert!(!file(&cluster, "settings.txt").contains("gateway"));
-    assert!(!book(&cluster).contains("gateway 10.8"));
+    assert!(!runbook_text(&cluster).contains("gateway 10.8"));
 }
 
 #[test]

@@ -36,7 +36,7 @@ fn a_task_runs_by_the_clock_of_each_place() {
 }
 
 /// Four instances of an image that always listens on port 8000, and who asks them from another host.
-fn stubborn() -> Cluster {
+fn fixed_port_cluster() -> Cluster {
     let mut cluster = in_pods(cluster());
     let api = cluster.add(
         Service::new("api", APP)
@@ -56,7 +56,7 @@ fn stubborn() -> Cluster {
 
 #[test]
 fn instances_with_a_fixed_port_share_a_host() {
-    let cluster = stubborn();
+    let cluster = fixed_port_cluster();
     let host = |path: &str| file(&cluster, &format!("hosts/node-1/{path}"));
     insta::assert_snapshot!("fixed_port", host("docker-compose.yml"));
     let filter = host("system/etc/nftables.conf");
@@ -91,10 +91,10 @@ fn only_declared_calls_leave_the_cluster() {
     let rule = "  egress:\n    - to:\n        - ipBlock:\n            cidr: \"10.20.0.0/16\"\n      ports:\n        - protocol: TCP\n          port: 443\n";
     assert!(network.contains(rule), "{network}");
 
-    let book = file(&of(web().reaches("0.0.0.0/0", 443)), "book/layout.md");
+    let runbook = file(&of(web().reaches("0.0.0.0/0", 443)), "book/layout.md");
     assert!(
-        book.contains("| web | any address outside (443) |"),
-        "{book}"
+        runbook.contains("| web | any address outside (443) |"),
+        "{runbook}"
     );
     let refused = |to: &str, port: u16| codes(&of(web().reaches(to, port)));
     assert_eq!(refused("https://api.example.com/", 443), ["error L0102"]);

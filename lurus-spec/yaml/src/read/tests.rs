@@ -1,18 +1,18 @@
 //! Tests of reading, and of where things stand.
 
-use super::{Document, Value, Written, read};
+use super::{Document, Spanned, Value, read};
 
 #[track_caller]
-fn written(text: &str) -> Written {
+fn written(text: &str) -> Spanned {
     read(text)
-        .unwrap_or_else(|mistake| panic!("{text}: {mistake:?}"))
+        .unwrap_or_else(|error| panic!("{text}: {error:?}"))
         .root
         .expect("a value")
 }
 
 /// The value of the key `a`.
 #[track_caller]
-fn a(text: &str) -> Written {
+fn a(text: &str) -> Spanned {
     let Value::Map(entries) = written(text).value else {
         panic!("{text}: a table is expected");
     };
@@ -22,9 +22,9 @@ fn a(text: &str) -> Written {
 
 #[track_caller]
 fn refused(text: &str, at: usize, why: &str) {
-    let mistake = read(text).expect_err(text);
-    assert_eq!(mistake.at, at, "{text}: {}", mistake.why);
-    assert!(mistake.why.contains(why), "{text}: {}", mistake.why);
+    let error = read(text).expect_err(text);
+    assert_eq!(error.at, at, "{text}: {}", error.why);
+    assert!(error.why.contains(why), "{text}: {}", error.why);
 }
 
 #[test]
@@ -47,8 +47,8 @@ fn every_text_is_read_as_another_reader_reads_it() {
     }
 }
 
-fn plain(written: &Written) -> serde_json::Value {
-    match &written.value {
+fn plain(yaml_node: &Spanned) -> serde_json::Value {
+    match &yaml_node.value {
         Value::Text(scalar) => scalar.text.clone().into(),
         Value::Seq(items) => items.iter().map(plain).collect(),
         Value::Map(entries) => entries
@@ -63,10 +63,10 @@ fn null_is_told_from_the_text_null() {
     for text in ["", "# a comment\n", "---\n", "~"] {
         assert_eq!(read(text), Ok(Document::default()), "{text}");
     }
-    assert!(a("a:").is_nothing());
-    assert!(a("a: null").is_nothing());
-    assert!(!a("a: \"null\"").is_nothing());
-    assert!(!a("a: []").is_nothing());
+    assert!(a("a:").is_null());
+    assert!(a("a: null").is_null());
+    assert!(!a("a: \"null\"").is_null());
+    assert!(!a("a: []").is_null());
 }
 
 #[test]
@@ -104,11 +104,8 @@ fn aliases_of_aliases_end() {
         let all = vec![alias; 10].join(", ");
         text += &format!("a{level}: &a{level} [{all}]\n");
     }
-    let mistake = read(&text).unwrap_err();
-    assert!(
-        mistake.why.contains("more than 100000 values"),
-        "{mistake:?}"
-    );
+    let error = read(&text).unwrap_err();
+    assert!(error.why.contains("more than 100000 values"), "{error:?}");
 }
 
 #[test]
@@ -129,7 +126,7 @@ fn stands(file: &str, needle: &str) {
     let value = a(file);
     let text = value.text().unwrap();
     let at = text.find(needle).unwrap_or_else(|| panic!("{text}"));
-    let places = value.places(file);
+    let places = value.offsets(file);
     let (begin, stands) = places.iter().rfind(|(begin, _)| *begin <= at).unwrap();
     let place = stands + at - begin;
     assert!(
@@ -160,16 +157,16 @@ fn no_text_makes_it_panic() {
     proptest!(|(text in "[a-c:{}\\[\\]\"'&*!|>?~# \\\\\\-,\n\té]{0,40}")| {
         match read(&text) {
             Ok(document) => document.root.iter().for_each(|root| walk(root, &text)),
-            Err(mistake) => prop_assert!(mistake.at <= text.len(), "{mistake:?}"),
+            Err(error) => prop_assert!(error.at <= text.len(), "{error:?}"),
         }
     });
 }
 
-fn walk(written: &Written, file: &str) {
-    for (_, place) in written.places(file) {
+fn walk(yaml_node: &Spanned, file: &str) {
+    for (_, place) in yaml_node.offsets(file) {
         assert!(file.is_char_boundary(place), "{file}");
     }
-    match &written.value {
+    match &yaml_node.value {
         Value::Text(_) => {}
         Value::Seq(items) => items.iter().for_each(|item| walk(item, file)),
         Value::Map(entries) => entries.iter().for_each(|(key, value)| {

@@ -23,7 +23,7 @@ pub(crate) fn create_table(site: &mut Site) -> Result<()> {
         "the list needs a start, and after `start-released` an `upgrade`"
     );
     site.sql(TABLE)?;
-    site.must(&confirmed("cargo xtask backup shop pg"))?;
+    site.run_ok(&confirmed("cargo xtask backup shop pg"))?;
     amcheck(site)?;
     site.before_debian = Some((now(), site.acknowledged.clone()));
     Ok(())
@@ -35,7 +35,7 @@ pub(crate) fn describe(site: &mut Site) -> Result<Intent> {
     let diff = site.read("cargo xtask diff shop --summary")?.text;
     let unasked = site.read("cargo xtask gen")?;
     ensure!(!unasked.succeeded(), "`gen` has not refused the danger");
-    site.must("cargo xtask gen --allow-danger=shop")?;
+    site.run_ok("cargo xtask gen --allow-danger=shop")?;
     site.commit()?;
     Ok(Intent {
         line: Some(ROLLOUT.to_owned()),
@@ -53,7 +53,7 @@ pub(crate) fn reindex(site: &Site) -> Result<()> {
         .into_iter()
         .find(|it| it.contains("collations"));
     let advice = advice.with_context(|| format!("`status` misses the index:\n{}", status.text))?;
-    println!("$ {advice}\n{}", site.must(&advice)?);
+    println!("$ {advice}\n{}", site.run_ok(&advice)?);
     amcheck(site)
 }
 

@@ -77,13 +77,13 @@ impl Description {
 
     /// The members of `etcd`, `pg` or `web`, with their hosts.
     pub(crate) fn members(&self, component: &str) -> Vec<(String, Host)> {
-        let most = match component {
+        let max = match component {
             "pg" if self.has_single_pg => 1,
             "pg" => 4,
             "web" if self.is_light => 3,
             _ => usize::MAX,
         };
-        let names = (1..=most).map(|number| format!("{component}-{number}"));
+        let names = (1..=max).map(|number| format!("{component}-{number}"));
         names.zip(self.hosts.iter().copied()).collect()
     }
 

@@ -94,7 +94,7 @@ fn replicas_that_suffice(site: &Site, step: &Step) -> Option<&'static str> {
 }
 
 /// Lets the application create streams that the description does not have.
-pub(crate) fn create_own_streams(site: &Site, step: &Step) -> Result<()> {
+pub(crate) fn create_app_streams(site: &Site, step: &Step) -> Result<()> {
     if let Some(replicas) = replicas_that_suffice(site, step) {
         gateway(site, &["create-streams", replicas])?;
     }
@@ -102,7 +102,7 @@ pub(crate) fn create_own_streams(site: &Site, step: &Step) -> Result<()> {
 }
 
 /// Fails unless they still have their replicas, messages and consumers. `status` is not clean while a stream has too few replicas.
-pub(crate) fn remove_own_streams(site: &Site, step: &Step) -> Result<()> {
+pub(crate) fn remove_app_streams(site: &Site, step: &Step) -> Result<()> {
     if let Some(replicas) = replicas_that_suffice(site, step) {
         eventually(60.0, || gateway(site, &["check-streams", replicas]))?;
         gateway(site, &["delete-streams"])?;
@@ -111,8 +111,8 @@ pub(crate) fn remove_own_streams(site: &Site, step: &Step) -> Result<()> {
 }
 
 /// Runs a command of `gateway.py` on the host that has the virtual IP.
-fn gateway(site: &Site, words: &[&str]) -> Result<String> {
-    let number = (site.place("primary")? + 1).to_string();
-    let question = [&["gateway", &number], words].concat();
-    site.machines.ask(holder(site)?, &question)
+fn gateway(site: &Site, args: &[&str]) -> Result<String> {
+    let number = (site.host_index("primary")? + 1).to_string();
+    let question = [&["gateway", &number], args].concat();
+    site.machines.exec(holder(site)?, &question)
 }

@@ -53,7 +53,7 @@ impl Machines {
     }
 
     /// The IPv4 address at which the laptop reaches a host.
-    pub(crate) fn entrance(&self, host: Host) -> String {
+    pub(crate) fn ssh_address(&self, host: Host) -> String {
         match self.is_rented {
             true => format!("203.0.113.{}", 10 + host.0),
             false => host.address(),
@@ -69,9 +69,9 @@ impl Machines {
         PathBuf::from(format!("/var/lib/lurus-machines-{}.work/{name}", self.name))
     }
 
-    pub(crate) fn command(&self, words: &[&str]) -> Command {
+    pub(crate) fn command(&self, args: &[&str]) -> Command {
         let mut command = Command::new(self.sources.join("tests/cluster/hosts/machines.sh"));
-        command.env("MACHINES", &self.name).args(words);
+        command.env("MACHINES", &self.name).args(args);
         command.stdin(Stdio::null());
         command
     }
@@ -112,19 +112,19 @@ impl Machines {
     }
 
     /// A function of `host.sh`, or a program of the host.
-    pub(crate) fn on(&self, host: Host, words: &[&str]) -> Command {
+    pub(crate) fn on(&self, host: Host, args: &[&str]) -> Command {
         let mut command = self.command(&["exec", &host.to_string(), "timeout", "120"]);
         command.args(["bash", "-c", include_str!("host.sh"), "host.sh"]);
-        command.args(words);
+        command.args(args);
         command
     }
 
-    pub(crate) fn ask(&self, host: Host, words: &[&str]) -> Result<String> {
-        output(&mut self.on(host, words)).with_context(|| format!("{} on {host}", words.join(" ")))
+    pub(crate) fn exec(&self, host: Host, args: &[&str]) -> Result<String> {
+        output(&mut self.on(host, args)).with_context(|| format!("{} on {host}", args.join(" ")))
     }
 
-    pub(crate) fn facts(&self, host: Host, words: &[&str]) -> Result<Facts> {
-        let text = self.ask(host, words)?;
+    pub(crate) fn facts(&self, host: Host, args: &[&str]) -> Result<Facts> {
+        let text = self.exec(host, args)?;
         let pairs = text.lines().filter_map(|line| line.split_once('\t'));
         Ok(pairs
             .map(|(key, value)| (key.into(), value.into()))

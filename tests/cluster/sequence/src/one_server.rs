@@ -28,7 +28,7 @@ pub(crate) fn fill(site: &Site, wanted: u64) -> Result<()> {
     Ok(())
 }
 
-fn must_refuse(site: &Site, line: &str, advice: &str) -> Result<()> {
+fn expect_refusal(site: &Site, line: &str, advice: &str) -> Result<()> {
     let outcome = site.read(line)?;
     ensure!(
         outcome.is_refusal() && outcome.text.contains(advice),
@@ -42,7 +42,7 @@ pub(crate) fn prepare_move(site: &mut Site) -> Result<Intent> {
     let mut next = site.description.clone();
     let old = std::mem::replace(&mut next.hosts[0], site.machines.next_host());
     site.describe(next)?;
-    must_refuse(site, ROLLOUT, "rollout shop --from ")?;
+    expect_refusal(site, ROLLOUT, "rollout shop --from ")?;
     Ok(Intent {
         line: Some(format!("{ROLLOUT} --from {old}")),
         hosts: vec![old],
@@ -67,14 +67,14 @@ pub(crate) fn destroy(site: &mut Site) -> Result<()> {
         site.description.has_uploads,
         "begin the list with `start-alone`"
     );
-    site.must("cargo xtask backup shop")?;
+    site.run_ok("cargo xtask backup shop")?;
     site.machines.install(&site.description.hosts)?;
-    must_refuse(site, ROLLOUT, "restore shop --site")?;
+    expect_refusal(site, ROLLOUT, "restore shop --site")?;
 
     let old = site.folder().join("generated/shop").display().to_string();
     site.change_clone()?;
     let enter = |name: &str| {
-        site.must(&format!(
+        site.run_ok(&format!(
             "umask 077; grep ^{name}= {old}/.env >>generated/shop/.env"
         ))
     };
@@ -86,15 +86,15 @@ pub(crate) fn destroy(site: &mut Site) -> Result<()> {
         enter(name)?;
     }
     // These hosts reach no CA, so the certificate is a provided one.
-    site.must(&format!(
+    site.run_ok(&format!(
         "install -D -m 600 -t generated/shop/provided/web {old}/provided/web/tls.*"
     ))?;
-    must_refuse(site, RESTORE, KEY)?;
+    expect_refusal(site, RESTORE, KEY)?;
     enter(KEY)?;
     println!("$ {RESTORE}");
     ensure!(
         site.shell(RESTORE).status()?.success(),
         "the restore failed"
     );
-    site.must(TAKE_OVER).map(drop)
+    site.run_ok(TAKE_OVER).map(drop)
 }

@@ -55,7 +55,7 @@ pub(crate) fn prepare(site: &mut Site, operation: &Operation) -> Result<Intent> 
             next.hosts.truncate(3);
         }
         Operation::Move { .. } if next.hosts.len() == 1 => return one_server::prepare_move(site),
-        Operation::Move { host } => next.hosts[site.place(host)?] = Host(unused),
+        Operation::Move { host } => next.hosts[site.host_index(host)?] = Host(unused),
         Operation::Separate => {
             ensure!(next.is_light, "begin the list with `start-light`");
             next.store_hosts = Vec::from_iter((unused..unused + 3).map(Host));
@@ -65,7 +65,9 @@ pub(crate) fn prepare(site: &mut Site, operation: &Operation) -> Result<Intent> 
             return Ok(Intent::default());
         }
         Operation::PowerCuts { hosts } => {
-            let hosts = hosts.iter().map(|host| Ok(next.hosts[site.place(host)?]));
+            let hosts = hosts
+                .iter()
+                .map(|host| Ok(next.hosts[site.host_index(host)?]));
             return Ok(Intent {
                 hosts: hosts.collect::<Result<_>>()?,
                 ..Intent::default()
@@ -73,12 +75,12 @@ pub(crate) fn prepare(site: &mut Site, operation: &Operation) -> Result<Intent> 
         }
         Operation::Replace { host } => {
             return Ok(Intent {
-                hosts: vec![next.hosts[site.place(host)?]],
+                hosts: vec![next.hosts[site.host_index(host)?]],
                 ..Intent::typing("rollout shop")
             });
         }
         Operation::Survive { host } => {
-            next.hosts.remove(site.place(host)?);
+            next.hosts.remove(site.host_index(host)?);
             return Ok(Intent {
                 hosts: next.hosts,
                 ..Intent::default()
@@ -87,7 +89,7 @@ pub(crate) fn prepare(site: &mut Site, operation: &Operation) -> Result<Intent> 
         Operation::Reclone { host } => {
             return Ok(Intent::typing(&format!(
                 "run shop rebuild pg-{}",
-                site.place(host)? + 1
+                site.host_index(host)? + 1
             )));
         }
         Operation::Recall => {
@@ -144,10 +146,10 @@ fn with_consent(site: &mut Site) -> Result<Intent> {
         "`gen` has not refused the danger:\n{}",
         refusal.text
     );
-    site.must(allow)?;
+    site.run_ok(allow)?;
     site.commit()?;
     // Neither another `gen` nor another commit may lose the consent.
-    site.must("cargo xtask gen")?;
+    site.run_ok("cargo xtask gen")?;
     fs::write(site.folder().join("notes.txt"), now().to_string())?;
     site.commit()?;
     Ok(Intent {
@@ -169,11 +171,11 @@ fn rotate(what: &str) -> Intent {
 fn reboot(site: &Site, host: &str) -> Result<Intent> {
     let hosts = match host {
         "all" => site.description.hosts.clone(),
-        _ => vec![site.description.hosts[site.place(host)?]],
+        _ => vec![site.description.hosts[site.host_index(host)?]],
     };
     for &host in &hosts {
         site.machines
-            .ask(host, &["touch", "/run/reboot-required"])?;
+            .exec(host, &["touch", "/run/reboot-required"])?;
     }
     Ok(Intent {
         hosts,
@@ -209,8 +211,8 @@ fn copy(site: &mut Site) -> Result<Intent> {
         let scrub = "UPDATE ledger SET id = 'scrubbed-' || id;";
         fs::write(site.folder().join("scrub.sql"), scrub)?;
         site.describe(site.description.clone())?;
-        site.must("cargo xtask rollout shop-staging --yes")?;
-        site.must("cargo xtask secrets seal shop-staging")?;
+        site.run_ok("cargo xtask rollout shop-staging --yes")?;
+        site.run_ok("cargo xtask secrets seal shop-staging")?;
         site.commit()?;
     }
     Ok(Intent::typing("copy shop shop-staging --scrub scrub.sql"))

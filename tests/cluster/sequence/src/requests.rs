@@ -14,11 +14,11 @@ use crate::description::{Description, VIRTUAL_IP};
 use crate::machines::Machines;
 
 /// A disturbance explains nothing once all has gone well for so long.
-const CALM: f64 = 12.0;
+const SETTLE_TIME: f64 = 12.0;
 /// A request that takes longer has waited for something.
 const SLOW: f64 = 8.0;
 /// Nor does it explain more than a slow failover takes.
-pub(crate) const LONGEST_FAILOVER: f64 = 180.0;
+pub(crate) const MAX_FAILOVER: f64 = 180.0;
 
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) enum Kind {
@@ -77,7 +77,7 @@ impl Clients {
             .take(3)
             .map(|host| match description.is_light {
                 true => VIRTUAL_IP.to_owned(),
-                false => machines.entrance(*host),
+                false => machines.ssh_address(*host),
             });
         let log = machines.path("requests");
         let process = machines
@@ -118,8 +118,8 @@ impl Clients {
     }
 
     /// Succeeds once the trouble from a disturbance at that time is over.
-    pub(crate) fn calm_since(&self, time: f64) -> Result<()> {
-        self.served_since(aftermath(&self.requests()?, time).end + CALM)
+    pub(crate) fn settled_since(&self, time: f64) -> Result<()> {
+        self.served_since(recovery_window(&self.requests()?, time).end + SETTLE_TIME)
     }
 
     pub(crate) fn stop(&mut self) -> Result<Vec<Request>> {
@@ -130,16 +130,16 @@ impl Clients {
 }
 
 /// The time from a disturbance until the clients are first served as usual.
-pub(crate) fn aftermath(requests: &[Request], struck: f64) -> Range<f64> {
+pub(crate) fn recovery_window(requests: &[Request], struck: f64) -> Range<f64> {
     let mut end = struck;
     for request in requests {
         let is_slow = request.kind != Kind::LongStream && request.ended - request.began > SLOW;
         let is_troubled = request.error.is_some() || is_slow;
-        if is_troubled && request.began < end + CALM {
+        if is_troubled && request.began < end + SETTLE_TIME {
             end = end.max(request.ended);
         }
     }
-    struck..end.min(struck + LONGEST_FAILOVER)
+    struck..end.min(struck + MAX_FAILOVER)
 }
 
 /// The kinds of requests that may fail, going by what a command has printed before it began.
@@ -174,7 +174,10 @@ mod tests {
 
     #[test]
     fn a_disturbance_explains_neither_a_second_outage_nor_an_endless_one() {
-        assert_eq!(aftermath(&failures([5, 21, 30, 60]), 20.0), 20.0..31.0);
-        assert_eq!(aftermath(&failures(20..900), 20.0), 20.0..200.0);
+        assert_eq!(
+            recovery_window(&failures([5, 21, 30, 60]), 20.0),
+            20.0..31.0
+        );
+        assert_eq!(recovery_window(&failures(20..900), 20.0), 20.0..200.0);
     }
 }

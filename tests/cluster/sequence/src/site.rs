@@ -91,9 +91,9 @@ impl Site {
         if has_uploads {
             create_bucket(&site)?;
         }
-        site.must("cargo xtask secrets shop --on hosts")?;
+        site.run_ok("cargo xtask secrets shop --on hosts")?;
         if !has_uploads {
-            site.must("cargo xtask secrets seal shop")?;
+            site.run_ok("cargo xtask secrets seal shop")?;
         }
         site.commit()?;
         Ok(site)
@@ -161,7 +161,7 @@ impl Site {
         })
     }
 
-    pub(crate) fn must(&self, line: &str) -> Result<String> {
+    pub(crate) fn run_ok(&self, line: &str) -> Result<String> {
         let outcome = self.read(line)?;
         ensure!(outcome.succeeded(), "`{line}` failed:\n{}", outcome.text);
         Ok(outcome.text)
@@ -178,7 +178,7 @@ impl Site {
         {
             text += &format!(
                 "public {host} {}\nipv6 {host} {}\n",
-                self.machines.entrance(host),
+                self.machines.ssh_address(host),
                 host.ipv6()
             );
         }
@@ -201,11 +201,11 @@ impl Site {
         let diff = self.read("cargo xtask diff shop --summary")?.text;
         fs::write(self.machines.path("diff"), &diff)?;
         if is_move && hosts.len() == 1 {
-            self.must("cargo xtask gen --allow-danger=shop")?;
+            self.run_ok("cargo xtask gen --allow-danger=shop")?;
         } else {
             self.generate()?;
         }
-        self.must("cargo xtask secrets shop --on hosts")?;
+        self.run_ok("cargo xtask secrets shop --on hosts")?;
         self.commit()?;
         Ok(diff)
     }
@@ -215,14 +215,14 @@ impl Site {
         let outcome = self.read("cargo xtask gen")?;
         if !outcome.succeeded() {
             let consent = outcome.consent_to_defaults();
-            self.must(consent.with_context(|| format!("`gen` failed:\n{}", outcome.text))?)?;
+            self.run_ok(consent.with_context(|| format!("`gen` failed:\n{}", outcome.text))?)?;
         }
         Ok(())
     }
 
     pub(crate) fn commit(&self) -> Result<()> {
-        if !self.must("git add --all --verbose")?.is_empty() {
-            self.must("git commit --quiet --message Step")?;
+        if !self.run_ok("git add --all --verbose")?.is_empty() {
+            self.run_ok("git commit --quiet --message Step")?;
         }
         Ok(())
     }
@@ -230,7 +230,7 @@ impl Site {
     /// Moves to a laptop that has only what is committed, and a key.
     pub(crate) fn change_clone(&mut self) -> Result<()> {
         self.commit()?;
-        self.must(&format!("git clone --quiet . ../laptop-{}", self.clone + 1))?;
+        self.run_ok(&format!("git clone --quiet . ../laptop-{}", self.clone + 1))?;
         self.clone += 1;
         Ok(())
     }
@@ -249,7 +249,7 @@ impl Site {
             let question = ["sql", &member, "SELECT pg_is_in_recovery()"];
             if self
                 .machines
-                .ask(host, &question)
+                .exec(host, &question)
                 .is_ok_and(|row| row == "f")
             {
                 return Ok((member, host));
@@ -268,18 +268,18 @@ impl Site {
 
     pub(crate) fn sql(&self, statement: &str) -> Result<String> {
         let (member, host) = self.primary()?;
-        self.machines.ask(host, &["sql", &member, statement])
+        self.machines.exec(host, &["sql", &member, statement])
     }
 
     pub(crate) fn cache_settings(&self) -> Result<Facts> {
-        let text = self.must("cargo xtask exec shop cache <<<'CONFIG GET *' 2>/dev/null")?;
+        let text = self.run_ok("cargo xtask exec shop cache <<<'CONFIG GET *' 2>/dev/null")?;
         let names = text.lines().step_by(2).map(|name| format!("redis {name}"));
         let values = text.lines().skip(1).step_by(2).map(str::to_owned);
         Ok(names.zip(values).collect())
     }
 
     /// The place in the inventory, from 0, of a HOST of a step.
-    pub(crate) fn place(&self, host: &str) -> Result<usize> {
+    pub(crate) fn host_index(&self, host: &str) -> Result<usize> {
         let (hosts, primary) = (&self.description.hosts, self.primary_host()?);
         let place = match host {
             "primary" => hosts.iter().position(|host| *host == primary),
@@ -307,7 +307,7 @@ pub(crate) fn eventually<T>(seconds: f64, mut attempt: impl FnMut() -> Result<T>
 pub(crate) fn holder(site: &Site) -> Result<Host> {
     for &host in &site.machines.running {
         let question = ["ip", "-oneline", "address", "show", "to", VIRTUAL_IP];
-        if !site.machines.ask(host, &question)?.is_empty() {
+        if !site.machines.exec(host, &question)?.is_empty() {
             return Ok(host);
         }
     }
@@ -315,6 +315,6 @@ pub(crate) fn holder(site: &Site) -> Result<Host> {
 }
 
 pub(crate) fn create_bucket(site: &Site) -> Result<()> {
-    let words = ["laptop", "admin", "tests/cluster/sequence/bucket.sh"];
-    output(site.machines.command(&words).arg(site.folder())).map(drop)
+    let args = ["laptop", "admin", "tests/cluster/sequence/bucket.sh"];
+    output(site.machines.command(&args).arg(site.folder())).map(drop)
 }

@@ -158,7 +158,7 @@ pub(crate) enum Moment {
 }
 
 pub(crate) fn parse_list(text: &str) -> Result<Vec<Step>> {
-    let (mut steps, mut mistakes) = (Vec::new(), Vec::new());
+    let (mut steps, mut errors) = (Vec::new(), Vec::new());
     let text = text.trim_start_matches('\u{feff}');
     for (number, line) in (1..).zip(text.lines().map(str::trim)) {
         if line.is_empty() || line.starts_with('#') {
@@ -166,10 +166,10 @@ pub(crate) fn parse_list(text: &str) -> Result<Vec<Step>> {
         }
         match Step::parse(line) {
             Ok(step) => steps.push(step),
-            Err(why) => mistakes.push(format!("line {number}, `{line}`: {why}")),
+            Err(why) => errors.push(format!("line {number}, `{line}`: {why}")),
         }
     }
-    ensure!(mistakes.is_empty(), "{}", mistakes.join("\n"));
+    ensure!(errors.is_empty(), "{}", errors.join("\n"));
     ensure!(!steps.is_empty(), "the list has no step");
     Ok(steps)
 }
@@ -381,8 +381,8 @@ mod tests {
     fn all_mistakes_are_named_with_their_lines() {
         let list =
             "\u{feff}# a comment\nrelaese\nrelease\nbackup, reverted at 5%\nrelease, killed\n";
-        let mistakes = parse_list(list).unwrap_err().to_string();
-        let places = Vec::from_iter(mistakes.lines().map(|line| &line[..6]));
+        let errors = parse_list(list).unwrap_err().to_string();
+        let places = Vec::from_iter(errors.lines().map(|line| &line[..6]));
         assert_eq!(places, ["line 2", "line 4", "line 5"]);
     }
 }

@@ -31,18 +31,18 @@ use crate::machines::{Facts, Host};
 use crate::one_server;
 use crate::operation;
 use crate::output::{Outcome, verb};
-use crate::requests::{Clients, Kind, LONGEST_FAILOVER, now};
+use crate::requests::{Clients, Kind, MAX_FAILOVER, now};
 use crate::site::{ROLLOUT, STATUS, Site, eventually};
 use crate::step::{Disturbance, Moment, Operation, Step};
 
 /// The commands that may follow a disturbance. `status` and edits do not count.
-const MOST_COMMANDS: usize = 3;
+const MAX_COMMANDS: usize = 3;
 /// The seconds that a cluster may take to become healthy by itself.
 const SETTLING: f64 = 180.0;
 
 type Snapshot = BTreeMap<Host, Facts>;
 
-struct Trial<'a> {
+struct Scenario<'a> {
     site: &'a mut Site,
     step: &'a Step,
     clients: Clients,
@@ -103,7 +103,7 @@ pub(crate) fn run(site: &mut Site, step: &Step) -> Result<String> {
     let is_quick_rotation = matches!(step.operation, Operation::Rotate { .. })
         && !site.description.has_released_template;
     let has_long_streams = site.description.is_light && !changes_hosts && !is_quick_rotation;
-    let mut trial = Trial {
+    let mut trial = Scenario {
         clients: Clients::start(&site.machines, &in_dns, has_long_streams)?,
         before: Before {
             time: now(),
@@ -144,7 +144,7 @@ pub(crate) fn run(site: &mut Site, step: &Step) -> Result<String> {
     Ok(summary)
 }
 
-impl Trial<'_> {
+impl Scenario<'_> {
     fn note(&mut self, check: &str, result: Result<()>) {
         if let Err(why) = result {
             self.findings.push(format!("  FAIL {check}: {why:#}"));
@@ -154,7 +154,7 @@ impl Trial<'_> {
     fn operate(&mut self) -> Result<()> {
         self.snapshot()?;
         eventually(SETTLING, || self.clients.served_since(self.before.time))?;
-        light::create_own_streams(self.site, self.step)?;
+        light::create_app_streams(self.site, self.step)?;
         self.intent = operation::prepare(self.site, &self.step.operation)?;
         if let Operation::Survive { .. } = self.step.operation {
             return self.lose_majority();
@@ -218,13 +218,13 @@ impl Trial<'_> {
         let Some(&time) = self.shocks.last() else {
             return Ok(());
         };
-        let calm = eventually(LONGEST_FAILOVER, || self.clients.calm_since(time));
+        let calm = eventually(MAX_FAILOVER, || self.clients.settled_since(time));
         calm.context("the cluster does not survive the disturbance")
     }
 
     /// Ends the disturbance, and types what is advised until the operation is done and `status` is clean.
     fn get_out(&mut self, mut failed: Option<Outcome>) -> Result<()> {
-        let limit = self.commands.len() + MOST_COMMANDS;
+        let limit = self.commands.len() + MAX_COMMANDS;
         let is_bad = self.step.operation == Operation::BadRelease;
         // A new host takes a while, and the change may be urgent.
         let advice = failed.iter().flat_map(Outcome::advice);
@@ -262,7 +262,7 @@ impl Trial<'_> {
                 if !std::mem::replace(&mut is_tidy, true) {
                     self.heal()?;
                     operation::tidy(self.site, &self.step.operation)?;
-                    light::remove_own_streams(self.site, self.step)?;
+                    light::remove_app_streams(self.site, self.step)?;
                 }
                 next = self.advised_by_status()?;
             }
@@ -270,7 +270,7 @@ impl Trial<'_> {
                 return Ok(());
             };
             if self.commands.len() == limit {
-                bail!("{MOST_COMMANDS} commands did not get out; the next would be `{line}`");
+                bail!("{MAX_COMMANDS} commands did not get out; the next would be `{line}`");
             }
             let outcome = self.type_line(&line)?;
             if self.fault.has_hit_command {
@@ -320,7 +320,7 @@ impl Trial<'_> {
             if self.fault.has_struck {
                 for line in status.backups_to_repeat() {
                     println!("$ {line}");
-                    self.site.must(&line)?;
+                    self.site.run_ok(&line)?;
                 }
             }
             let advice = status.advice().into_iter().next();

@@ -292,19 +292,19 @@ fn an_edit_weakens_exactly_if_nginx_lets_somebody_new_in() {
         assert!(
             alarms
                 .iter()
-                .all(|alarm| alarm.subject.starts_with("edge/")),
+                .all(|alert| alert.subject.starts_with("edge/")),
             "{alarms:#?}"
         );
         let (mut opened, mut closed) = (0, 0);
         for site in 0..SITES {
             let newcomer = are_in[site].difference(&were_in[site]).next();
-            let alarm = alarms
+            let alert = alarms
                 .iter()
-                .find(|alarm| alarm.subject == format!("edge/{}", name(site)));
+                .find(|alert| alert.subject == format!("edge/{}", name(site)));
             assert_eq!(
                 newcomer.is_some(),
-                alarm.is_some(),
-                "seed {seed}: {newcomer:?}, {alarm:?}: {:?} to {:?}",
+                alert.is_some(),
+                "seed {seed}: {newcomer:?}, {alert:?}: {:?} to {:?}",
                 before[site],
                 after[site]
             );

@@ -15,7 +15,7 @@ use lurus_spec::targets::compose::Container;
 use serde_json::json;
 use tempfile::NamedTempFile;
 
-use super::Engine;
+use super::Docker;
 use crate::layout::Layout;
 
 /// An interval with which the engine makes no check during a run.
@@ -28,13 +28,13 @@ const CHECK: Duration = Duration::from_secs(10);
 const TOGETHER: usize = 4;
 
 /// The health checks of a project, with the containers that have passed.
-pub(super) struct Asked {
+pub(super) struct HealthChecks {
     /// An additional compose file that turns off the engine's checks.
     pub(super) overlay: NamedTempFile,
     healthy: Mutex<BTreeSet<String>>,
 }
 
-impl Asked {
+impl HealthChecks {
     /// Prepares the checks for the services of `layout` that have one.
     pub(super) fn new(layout: &Layout) -> Result<Self> {
         let checked = layout
@@ -53,7 +53,7 @@ impl Asked {
     }
 
     /// Checks the running containers that have not passed since they were started.
-    pub(super) async fn ask(&self, engine: &Engine, containers: &mut [Container]) {
+    pub(super) async fn run(&self, engine: &Docker, containers: &mut [Container]) {
         let waiting = containers
             .iter_mut()
             .filter(|container| container.health == "starting");
@@ -80,16 +80,16 @@ impl Asked {
 }
 
 /// Runs the health check of a container as the engine would.
-pub(super) async fn check(engine: &Engine, id: &str) -> Result<()> {
+pub(super) async fn check(engine: &Docker, id: &str) -> Result<()> {
     let format = "{{json .Config.Healthcheck.Test}}";
     let inspect = ["inspect", "--format", format, id];
     let test: Vec<String> = serde_json::from_str(&engine.docker(&inspect, CHECK).await?)?;
-    let mut words = test.iter().map(String::as_str);
-    let form = words.next().unwrap_or_default();
+    let mut args = test.iter().map(String::as_str);
+    let form = args.next().unwrap_or_default();
     ensure!(
         form == "CMD",
         "unsupported health check of the form `{form}`"
     );
-    let command: Vec<&str> = ["exec", id].into_iter().chain(words).collect();
+    let command: Vec<&str> = ["exec", id].into_iter().chain(args).collect();
     engine.docker(&command, CHECK).await.map(drop)
 }

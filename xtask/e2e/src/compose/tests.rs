@@ -2,18 +2,20 @@ use super::*;
 
 #[test]
 fn only_a_project_of_its_own_is_touched() {
-    let refusal = must_be_ours("lurus-minimal").unwrap_err().to_string();
+    let refusal = ensure_test_project("lurus-minimal")
+        .unwrap_err()
+        .to_string();
     assert!(refusal.contains("begins with lurus-e2e"), "{refusal}");
-    assert!(must_be_ours("lurus-e2e-minimal").is_ok());
+    assert!(ensure_test_project("lurus-e2e-minimal").is_ok());
 }
 
 #[test]
 fn a_run_beside_another_one_is_refused() {
-    let refusal = must_be_alone("lurus-e2e-minimal", "web\nlurus-e2e-other\n").unwrap_err();
+    let refusal = ensure_only_project("lurus-e2e-minimal", "web\nlurus-e2e-other\n").unwrap_err();
     let text = refusal.to_string();
     let command = "docker compose -p lurus-e2e-other down -v";
     assert!(text.contains(command), "{text}");
-    assert!(must_be_alone("lurus-e2e-minimal", "web\nlurus-e2e-minimal\n").is_ok());
+    assert!(ensure_only_project("lurus-e2e-minimal", "web\nlurus-e2e-minimal\n").is_ok());
 }
 
 /// A project on an engine that refuses to remove a network and lists these containers of the project.
@@ -25,13 +27,13 @@ fn stuck(containers: &str) -> Project {
          esac"
     );
     Project {
-        engine: Engine::through(["sh".to_owned(), "-c".to_owned(), engine, "sh".to_owned()]),
+        docker: Docker::through(["sh".to_owned(), "-c".to_owned(), engine, "sh".to_owned()]),
         name: "lurus-e2e-minimal".to_owned(),
         files: Vec::new(),
         env_file: PathBuf::from(".env"),
         layout: Layout::default(),
         left_out: BTreeSet::new(),
-        asked: None,
+        health_checks: None,
     }
 }
 

@@ -1,6 +1,6 @@
 //! The program that runs on a host: clients of the services, at the place of the host's own applications.
 //!
-//! In: one [`Ask`] per line on standard input. Out: one [`Reply`] per line on standard output. The program ends when its input
+//! In: one [`AgentRequest`] per line on standard input. Out: one [`Reply`] per line on standard output. The program ends when its input
 //! ends. It does not know the purpose of a request. [`Agent`] is the other side of the pipe.
 
 use std::collections::BTreeMap;
@@ -14,12 +14,12 @@ use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 
 use super::webhook::{self, Inbox};
-use crate::compose::Inside;
+use crate::compose::ContainerExec;
 use crate::contract::{AddressedMember, Clients};
 use crate::env_file::EnvFile;
 use crate::files::read;
-use crate::remote::{Ask, Door, Listed, Reply};
-use crate::service::{self, Hazard, Service, Writer};
+use crate::remote::{AgentRequest, ListedLane, PortState, Reply};
+use crate::service::{self, FailureMode, Service, Writer};
 
 // The options of an agent. They have no help texts, because only the test calls agents.
 #[derive(clap::Parser)]
@@ -48,18 +48,18 @@ pub(crate) struct Options {
 const WRITE: Duration = Duration::from_secs(4);
 
 /// The time limit for a connection attempt. A lost first packet is sent again after a second.
-const KNOCK: Duration = Duration::from_millis(2500);
+const CONNECT_TIMEOUT: Duration = Duration::from_millis(2500);
 
 /// The factor by which writes are slower than on one engine: each goes through the pipe of its own agent, and every host has
 /// agents.
-const PACE: u32 = 8;
+const SLOWDOWN: u32 = 8;
 
 /// Answers requests until the input ends. An error in an answer is part of that answer.
 pub(crate) async fn run(options: Options) -> Result<ExitCode> {
     let text = read(&options.clients)?;
     let mut clients = Clients::parse(&text, &options.cluster)?;
     if let Some(through) = options.through {
-        clients.come_in_through(through);
+        clients.connect_via(through);
     }
     // Packet filters let other hosts reach the replicas only if a member reads from them.
     for postgres in &mut clients.postgres {
@@ -102,29 +102,29 @@ struct HostClients {
 /// An agent has no access to containers; it reaches members only over the network.
 struct NoContainers;
 
-impl Inside for NoContainers {
+impl ContainerExec for NoContainers {
     async fn exec(&self, service: &str, _command: &[String]) -> Result<String> {
         bail!("cannot query {service}: an agent does not run commands in containers")
     }
 }
 
 impl HostClients {
-    async fn answer(&mut self, ask: Ask) -> Result<Value> {
+    async fn answer(&mut self, ask: AgentRequest) -> Result<Value> {
         Ok(match ask {
-            Ask::Lanes => {
+            AgentRequest::Lanes => {
                 let mut listed = Vec::new();
                 for place in 0..self.services.len() {
                     let offers = self.offers(place).await?.into_iter();
-                    listed.extend(offers.map(|offer| Listed {
+                    listed.extend(offers.map(|offer| ListedLane {
                         place,
-                        pace: offer.writer.pace() * PACE,
+                        pace: offer.writer.interval() * SLOWDOWN,
                         key: offer.key,
                         title: offer.title,
                     }));
                 }
                 json!(listed)
             }
-            Ask::Write { place, key, id } => {
+            AgentRequest::Write { place, key, id } => {
                 let lane = (place, key);
                 if !self.writers.contains_key(&lane) {
                     let offers = self.offers(place).await?.into_iter();
@@ -137,38 +137,38 @@ impl HostClients {
                     Err(_) => bail!("no answer within {} s", WRITE.as_secs()),
                 }
             }
-            Ask::Exercise(place) => {
+            AgentRequest::Exercise(place) => {
                 let steps = self.service(place)?.exercise().await.into_iter();
                 let fault = |outcome: Result<()>| outcome.err().map(|why| format!("{why:#}"));
                 let steps = steps.map(|(title, outcome)| (title, fault(outcome)));
                 json!(steps.collect::<Vec<_>>())
             }
-            Ask::Whole(place) => {
-                self.service(place)?.whole(&NoContainers).await?;
+            AgentRequest::Whole(place) => {
+                self.service(place)?.check_healthy(&NoContainers).await?;
                 Value::Null
             }
-            Ask::Leader(place) => json!(self.service(place)?.leader(&NoContainers).await?),
-            Ask::Roles(place) => match self.service(place)?.placed() {
+            AgentRequest::Leader(place) => json!(self.service(place)?.leader(&NoContainers).await?),
+            AgentRequest::Roles(place) => match self.service(place)?.with_fixed_roles() {
                 Ok(service) => json!(service.masters_at().await?),
                 Err(_) => json!([]),
             },
-            Ask::GiveBack { place, roles } => {
-                let service = self.service(place)?.placed()?;
+            AgentRequest::GiveBack { place, roles } => {
+                let service = self.service(place)?.with_fixed_roles()?;
                 service.give_back(&roles).await?;
                 Value::Null
             }
-            Ask::ReadBack { place, key, last } => {
+            AgentRequest::ReadBack { place, key, last } => {
                 json!(self.service(place)?.read_back(&key, last).await?)
             }
-            Ask::Notifications => {
+            AgentRequest::Notifications => {
                 if self.inbox.is_none() {
                     self.inbox =
                         Some(Inbox::listen((self.options.own[0], webhook::PORT).into()).await?);
                 }
                 json!(self.inbox.as_ref().map(Inbox::take))
             }
-            Ask::Knock(addresses) => {
-                let doors = addresses.into_iter().map(knock);
+            AgentRequest::Knock(addresses) => {
+                let doors = addresses.into_iter().map(probe_port);
                 json!(futures_util::future::join_all(doors).await)
             }
         })
@@ -179,28 +179,34 @@ impl HostClients {
     }
 
     /// The lanes of a service whose client runs on this host.
-    async fn offers(&self, place: usize) -> Result<Vec<service::Offer>> {
+    async fn offers(&self, place: usize) -> Result<Vec<service::LaneSpec>> {
         let service = self.service(place)?;
         let outside = matches!(service, Service::Https(_));
         if outside != self.options.outside {
             return Ok(Vec::new());
         }
-        let mut offers = service.lanes(Hazard::Killed).await?;
+        let mut offers = service.lanes(FailureMode::Killed).await?;
         if let Service::Postgres(postgres) = service {
-            offers.extend(postgres.reconnecting_lanes(Hazard::Killed));
+            offers.extend(postgres.reconnecting_lanes(FailureMode::Killed));
         }
         if !outside {
             let own = &self.options.own;
-            offers.retain(|offer| offer.door.is_none_or(|door| own.contains(&door.ip())));
+            offers.retain(|offer| {
+                offer
+                    .address
+                    .is_none_or(|entry_point| own.contains(&entry_point.ip()))
+            });
         }
         Ok(offers)
     }
 }
 
-async fn knock(address: SocketAddr) -> Door {
-    match tokio::time::timeout(KNOCK, tokio::net::TcpStream::connect(address)).await {
-        Ok(Ok(_)) => Door::Open,
-        Ok(Err(error)) if error.kind() == std::io::ErrorKind::ConnectionRefused => Door::Refused,
-        Ok(Err(_)) | Err(_) => Door::Silent,
+async fn probe_port(address: SocketAddr) -> PortState {
+    match tokio::time::timeout(CONNECT_TIMEOUT, tokio::net::TcpStream::connect(address)).await {
+        Ok(Ok(_)) => PortState::Open,
+        Ok(Err(error)) if error.kind() == std::io::ErrorKind::ConnectionRefused => {
+            PortState::Refused
+        }
+        Ok(Err(_)) | Err(_) => PortState::Silent,
     }
 }

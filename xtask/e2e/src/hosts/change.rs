@@ -9,7 +9,7 @@ use lurus_commands::tool::{Arguments, Files};
 use lurus_spec::Compiled;
 use lurus_spec::component::{Cluster, Speaks};
 use lurus_spec::model::{Encryption, Setting};
-use lurus_spec::plan::{Act, Plan, Platform as _};
+use lurus_spec::plan::{MemberAction, Plan, Platform as _};
 use lurus_spec::targets::Target as _;
 use lurus_spec::targets::compose::ComposeService;
 use lurus_spec::targets::hosts::Hosts;
@@ -20,14 +20,14 @@ use super::{COMPOSE, PROVIDED};
 use crate::runbook::Line;
 
 /// A description whose files are written, with their secrets.
-pub(super) struct Described {
+pub(super) struct GeneratedCluster {
     pub(super) files: Files,
     pub(super) cluster: Cluster,
     /// The folder that has one for each host.
     pub(super) hosts: Utf8PathBuf,
 }
 
-impl Described {
+impl GeneratedCluster {
     /// Writes the files of a cluster below `root`. Secrets and certificates are those of `like`, so that only the description differs.
     pub(super) fn write(
         files: &Files,
@@ -62,10 +62,10 @@ impl Described {
 
 /// A change of the files of hosts.
 pub(super) struct Change {
-    pub(super) says: &'static str,
-    pub(super) after: Described,
+    pub(super) description: &'static str,
+    pub(super) after: GeneratedCluster,
     /// Commands that print the changed value in each member that has it.
-    pub(super) shown: Vec<Line>,
+    pub(super) verify_commands: Vec<Line>,
     /// The output of these commands after the change.
     pub(super) answer: &'static str,
 }
@@ -103,7 +103,7 @@ pub(crate) fn keep_older_encryption(cluster: &mut Cluster, arguments: &Arguments
 
 /// Copies the older files of each host from `from` into `folder`, and returns the upgrade to today's files.
 pub(super) fn upgraded(
-    today: Described,
+    today: GeneratedCluster,
     plan: &Plan,
     from: &Utf8Path,
     folder: &Utf8Path,
@@ -125,9 +125,9 @@ pub(super) fn upgraded(
         }
     }
     Ok(Change {
-        says: "the hosts are upgraded to today's files",
+        description: "the hosts are upgraded to today's files",
         after: today,
-        shown: Vec::new(),
+        verify_commands: Vec::new(),
         answer: "",
     })
 }
@@ -135,20 +135,24 @@ pub(super) fn upgraded(
 /// The change of a value that this program makes, with its files below `root`; `None` if the cluster does not have the component that
 /// changes.
 pub(super) fn changed(
-    before: &Described,
+    before: &GeneratedCluster,
     compiled: &Compiled,
     plan: &Plan,
     root: &Utf8Path,
 ) -> Result<Option<Change>> {
     let change = before.files.change();
-    let own = plan.members();
-    let own = own.filter(|(workload, _)| workload.component.as_str() == change.component);
-    let shown = own.filter_map(|(_, member)| {
-        let types = Hosts.command(plan, member, &Act::Run((change.ask)(member)?))?;
+    let members = plan.members();
+    let members = members.filter(|(workload, _)| workload.component.as_str() == change.component);
+    let verify_commands = members.filter_map(|(_, member)| {
+        let types = Hosts.command(
+            plan,
+            member,
+            &MemberAction::Run((change.query_command)(member)?),
+        )?;
         Some(Line::new(&member.name, types))
     });
-    let shown: Vec<Line> = shown.collect();
-    if shown.is_empty() {
+    let verify_commands: Vec<Line> = verify_commands.collect();
+    if verify_commands.is_empty() {
         return Ok(None);
     }
     let mut cluster = before
@@ -157,9 +161,9 @@ pub(super) fn changed(
         .swap_remove(0);
     (change.make)(&mut cluster);
     Ok(Some(Change {
-        says: change.says,
-        after: Described::write(&before.files, cluster, root, Some(before))?,
-        shown,
+        description: change.description,
+        after: GeneratedCluster::write(&before.files, cluster, root, Some(before))?,
+        verify_commands,
         answer: change.answer,
     }))
 }

@@ -7,9 +7,9 @@ use std::time::{Duration, Instant};
 
 use anyhow::Result;
 
-use super::Field;
+use super::HostsTest;
 use crate::lane;
-use crate::remote::{self, Ask};
+use crate::remote::{self, AgentRequest};
 use crate::results::show;
 use crate::service::Service;
 use crate::wait::{self, INTERVAL};
@@ -18,30 +18,30 @@ use crate::wait::{self, INTERVAL};
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Fault {
     /// It is disconnected: no packet reaches or leaves it.
-    Cut,
+    Disconnected,
     /// It loses power.
     Killed,
 }
 
 /// How long the host stays away after the others work without it.
-const AWAY: Duration = Duration::from_secs(5);
+const DOWNTIME: Duration = Duration::from_secs(5);
 
 /// The time limit until another host has the virtual address: three missed advertisements, and sending one.
 const MOVES: Duration = Duration::from_secs(10);
 
-impl Field {
+impl HostsTest {
     /// Disconnects or kills a host while clients write, brings it back, and reads everything back.
     pub(super) async fn lose(&mut self, host: &str, fault: Fault) -> Result<()> {
         let bounds = self.options.bounds;
-        self.wait_whole(bounds.rejoin, None).await?;
+        self.wait_healthy(bounds.rejoin, None).await?;
         let held = self.await_holder(bounds.others, None).await?;
-        let mut roles = self.leads(host).await?;
+        let mut roles = self.roles(host).await?;
         let holds = held.as_deref() == Some(host);
         if holds {
             roles.push("the virtual address".to_owned());
         }
         let (verb, done) = match fault {
-            Fault::Cut => ("cut", "disconnected"),
+            Fault::Disconnected => ("cut", "disconnected"),
             Fault::Killed => ("kill", "killed"),
         };
         let step = format!("{host} {done}");
@@ -59,36 +59,36 @@ impl Field {
             let title = format!("another host takes over the virtual address ({step})");
             self.score.check("", &title, moved.map(drop));
             let event = "the virtual address moved";
-            self.score.happened(&step, event, lost, MOVES);
+            self.score.record_event(&step, event, lost, MOVES);
         }
         let bound = bounds.postgres.max(bounds.redis).max(bounds.nats);
         // An acknowledgement is not required, because the replica that has to confirm may be on the lost host.
         let answered = async || {
             let mut others = self.lanes.iter().filter(|lane| !lane.is_on(host));
-            others.try_for_each(|lane| lane.must(|ledger| ledger.answers_since(dead)))
+            others.try_for_each(|lane| lane.expect(|ledger| ledger.answers_since(dead)))
         };
         let over = wait::until("the other hosts work", bound, INTERVAL / 5, answered).await;
         let title =
             format!("the other hosts work, and requests from outside get an answer ({step})");
         self.score.check("", &title, over);
-        tokio::time::sleep(AWAY).await;
+        tokio::time::sleep(DOWNTIME).await;
         let back = Instant::now();
-        self.bring_back(host, fault, &step).await?;
+        self.revive(host, fault, &step).await?;
         lane::stop(&mut self.lanes).await?;
         let pauses = [
             ("while it is away", (lost, back)),
             ("when it returns", (back, Instant::now())),
         ];
-        self.judge_pauses(&[host], &step, &pauses);
+        self.check_pauses(&[host], &step, &pauses);
         self.read_back(&step).await;
         self.give_back(&step).await
     }
 
-    pub(super) async fn bring_back(&mut self, host: &str, fault: Fault, step: &str) -> Result<()> {
+    pub(super) async fn revive(&mut self, host: &str, fault: Fault, step: &str) -> Result<()> {
         let bound = self.options.bounds.rejoin;
         let back = Instant::now();
         match fault {
-            Fault::Cut => self.program.call(&["heal", host]).await?,
+            Fault::Disconnected => self.program.call(&["heal", host]).await?,
             Fault::Killed => {
                 self.program.call(&["start", host]).await?;
                 self.boot(host).await?;
@@ -101,12 +101,12 @@ impl Field {
         let title = format!("every service of {host} is ready again ({step})");
         self.score.check("", &title, ready);
         let event = "its services are ready again";
-        self.score.happened(step, event, back, bound);
+        self.score.record_event(step, event, back, bound);
         let event = "every member has rejoined and is up to date";
         let left = bound.saturating_sub(back.elapsed());
-        let whole = self.wait_whole(left, None).await;
-        self.score.check("", &format!("{event} ({step})"), whole);
-        self.score.happened(step, event, back, bound);
+        let health = self.wait_healthy(left, None).await;
+        self.score.check("", &format!("{event} ({step})"), health);
+        self.score.record_event(step, event, back, bound);
         let bound = self.options.bounds.others;
         let holder = self.await_holder(bound, None).await;
         let title = format!("one host has the virtual address ({step})");
@@ -123,17 +123,18 @@ impl Field {
         for place in 0..self.services.len() {
             let roles = self.roles[place].clone();
             if !roles.is_empty() {
-                let given: Result<()> = remote::ask(&post, &Ask::GiveBack { place, roles }).await;
+                let given: Result<()> =
+                    remote::request_once(&post, &AgentRequest::GiveBack { place, roles }).await;
                 let component = self.services[place].component();
                 let title = format!("{component}: roles are moved back ({step})");
                 self.score.check(component, &title, given);
             }
         }
-        self.wait_whole(self.options.bounds.rejoin, None).await
+        self.wait_healthy(self.options.bounds.rejoin, None).await
     }
 
     /// Compares the longest pause of each service with its limit, as seen from hosts other than `away`.
-    pub(super) fn judge_pauses(
+    pub(super) fn check_pauses(
         &mut self,
         away: &[&str],
         step: &str,

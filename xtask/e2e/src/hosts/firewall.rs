@@ -7,32 +7,46 @@ use std::net::SocketAddr;
 
 use anyhow::{Result, anyhow};
 
-use super::Field;
-use super::site::Way;
-use crate::remote::{self, Ask, Door};
+use super::HostsTest;
+use super::site::MemberPort;
+use crate::remote::{self, AgentRequest, PortState};
 
 /// The port of SSH, which every host must keep open.
 const SSH: u16 = 22;
 
-impl Field {
+impl HostsTest {
     /// Tries to connect to every port of every member, from outside and from the hosts whose members need it.
-    pub(super) async fn knock(&mut self) -> Result<()> {
+    pub(super) async fn scan_ports(&mut self) -> Result<()> {
         eprintln!("checking ports");
         for service in &self.unseen {
             let why = "its ports are excluded on the command line";
             self.score.leave_out(service, why);
         }
         let runs = |service: &str| self.projects.values().any(|project| project.has(service));
-        let doors = self.site.doors.iter().filter(|door| runs(&door.service));
-        let doors: Vec<&Way> = doors.collect();
+        let entry_points = self
+            .site
+            .ports
+            .iter()
+            .filter(|entry_point| runs(&entry_point.service));
+        let entry_points: Vec<&MemberPort> = entry_points.collect();
         let mut checks = Vec::new();
         let client = self.client_post();
-        let at = ports(doors.iter().copied().filter(|door| door.anyone));
+        let at = ports(
+            entry_points
+                .iter()
+                .copied()
+                .filter(|entry_point| entry_point.anyone),
+        );
         let title = "from outside, every public port answers".to_owned();
-        checks.push((client.clone(), at, vec![Door::Open], title));
-        let at = ports(doors.iter().copied().filter(|door| !door.anyone));
+        checks.push((client.clone(), at, vec![PortState::Open], title));
+        let at = ports(
+            entry_points
+                .iter()
+                .copied()
+                .filter(|entry_point| !entry_point.anyone),
+        );
         let title = "from outside, no other port of any member answers".to_owned();
-        checks.push((client.clone(), at, vec![Door::Silent], title));
+        checks.push((client.clone(), at, vec![PortState::Silent], title));
         let mut at = Vec::new();
         for (name, addresses) in &self.site.hosts {
             for address in addresses {
@@ -41,13 +55,13 @@ impl Field {
             }
         }
         let title = "the firewall admits SSH on every address".to_owned();
-        checks.push((client, at, vec![Door::Open, Door::Refused], title));
+        checks.push((client, at, vec![PortState::Open, PortState::Refused], title));
         for host in self.site.hosts.keys() {
-            let seen = doors.iter().copied();
-            let seen = seen.filter(|door| !self.unseen.contains(&door.service));
-            let at = ports(seen.filter(|door| door.from.contains(host)));
+            let seen = entry_points.iter().copied();
+            let seen = seen.filter(|entry_point| !self.unseen.contains(&entry_point.service));
+            let at = ports(seen.filter(|entry_point| entry_point.from.contains(host)));
             let title = format!("from {host}, every port that its members need answers");
-            checks.push((self.post(host), at, vec![Door::Open], title));
+            checks.push((self.post(host), at, vec![PortState::Open], title));
         }
         for (post, at, expected, title) in checks {
             if at.is_empty() {
@@ -56,12 +70,13 @@ impl Field {
                 continue;
             }
             let addresses = at.iter().map(|(_, address)| *address).collect();
-            let found: Vec<Door> = remote::ask(&post, &Ask::Knock(addresses)).await?;
-            let wrong = at.iter().zip(&found);
-            let wrong = wrong.filter(|(_, door)| !expected.contains(door));
-            let wrong: Vec<&str> = wrong.map(|((name, _), _)| name.as_str()).collect();
-            let (all, few, names) = (at.len(), wrong.len(), wrong.join(", "));
-            let outcome = match wrong.is_empty() {
+            let found: Vec<PortState> =
+                remote::request_once(&post, &AgentRequest::Knock(addresses)).await?;
+            let mismatched = at.iter().zip(&found);
+            let mismatched = mismatched.filter(|(_, entry_point)| !expected.contains(entry_point));
+            let mismatched: Vec<&str> = mismatched.map(|((name, _), _)| name.as_str()).collect();
+            let (all, few, names) = (at.len(), mismatched.len(), mismatched.join(", "));
+            let outcome = match mismatched.is_empty() {
                 true => Ok(()),
                 false => Err(anyhow!("{few} of {all}: {names}")),
             };
@@ -72,7 +87,12 @@ impl Field {
 }
 
 /// The addresses of ports, with their names in messages.
-fn ports<'a>(doors: impl Iterator<Item = &'a Way>) -> Vec<(String, SocketAddr)> {
-    let ports = doors.map(|door| (format!("{} at {}", door.service, door.at), door.at));
+fn ports<'a>(entry_points: impl Iterator<Item = &'a MemberPort>) -> Vec<(String, SocketAddr)> {
+    let ports = entry_points.map(|entry_point| {
+        (
+            format!("{} at {}", entry_point.service, entry_point.at),
+            entry_point.at,
+        )
+    });
     ports.collect()
 }

@@ -4,7 +4,7 @@ use anyhow::Result;
 use clap::ValueEnum;
 use lurus_spec::plan::{Kind, Member, Workload};
 
-use super::Field;
+use super::HostsTest;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(super) enum Failure {
@@ -33,7 +33,7 @@ pub(super) struct Injection {
     pub(super) cause: String,
 }
 
-impl Field {
+impl HostsTest {
     /// `None` if the cluster has nothing for this failure.
     pub(super) async fn injection(&self, failure: Failure) -> Result<Option<Injection>> {
         let Some(member) = self.victim(failure).await? else {

@@ -5,11 +5,11 @@ use std::time::{Duration, Instant};
 use anyhow::{Result, anyhow};
 use clap::ValueEnum as _;
 
-use super::Field;
+use super::HostsTest;
 use super::fault::Fault;
 use super::injection::{Failure, Injection};
 use crate::lane::{self, Lane};
-use crate::remote::{Agent, Ask};
+use crate::remote::{Agent, AgentRequest};
 use crate::results::show;
 use crate::service::Service;
 use crate::service::postgres::RECONNECTING;
@@ -17,7 +17,7 @@ use crate::table::table;
 use crate::wait::{self, INTERVAL};
 
 /// When `status` is asked: before a failover has removed the cause.
-const ASKED: Duration = Duration::from_secs(3);
+const STATUS_DELAY: Duration = Duration::from_secs(3);
 
 /// Alerts about the one machine that all hosts share, and about its lack of internet.
 const OF_THE_TEST: [&str; 5] = [
@@ -28,7 +28,7 @@ const OF_THE_TEST: [&str; 5] = [
     "EtcdWalFsyncSlow",
 ];
 
-impl Field {
+impl HostsTest {
     pub(super) async fn fail_in_parts(&mut self, failures: &[Failure]) -> Result<()> {
         let mut inbox = Agent::start(&self.client_post())?;
         let (mut rows, mut outcome) = (Vec::new(), Ok(()));
@@ -80,10 +80,12 @@ impl Field {
             .await?;
         }
         lane::start(&mut self.lanes, "the failure", bounds.rejoin).await?;
-        inbox.ask::<Vec<String>>(&Ask::Notifications).await??;
+        inbox
+            .request::<Vec<String>>(&AgentRequest::Notifications)
+            .await??;
         let (lost_before, begin) = (self.lost(), Instant::now());
         self.inject(&injection).await?;
-        tokio::time::sleep(ASKED).await;
+        tokio::time::sleep(STATUS_DELAY).await;
         let causes =
             tokio::task::block_in_place(|| self.files.causes(&self.described, self.shell.tools()))?;
         let is_named = causes.iter().any(|says| says.contains(&injection.cause));
@@ -102,12 +104,12 @@ impl Field {
         };
         // No failover helps a primary that is only slow.
         if failure != Failure::PacketLoss {
-            self.judge_pauses(&affected, &step, &[("on the other hosts", during)]);
+            self.check_pauses(&affected, &step, &[("on the other hosts", during)]);
         }
         self.read_back(&step).await;
         self.give_back(&step).await?;
 
-        let mut sent: Vec<String> = inbox.ask(&Ask::Notifications).await??;
+        let mut sent: Vec<String> = inbox.request(&AgentRequest::Notifications).await??;
         sent.retain(|name| !OF_THE_TEST.iter().any(|start| name.starts_with(start)));
         if failure == Failure::LostHost {
             let few = if sent.len() <= 2 {
@@ -168,13 +170,13 @@ impl Field {
 
     async fn repair(&mut self, injection: &Injection, step: &str) -> Result<()> {
         if injection.calls.is_empty() {
-            return self.bring_back(&injection.host, Fault::Killed, step).await;
+            return self.revive(&injection.host, Fault::Killed, step).await;
         }
         for (host, [_, end]) in &injection.calls {
             self.call(host, end).await?;
         }
         let (bound, repaired) = (self.options.bounds.rejoin, Instant::now());
-        self.wait_whole(bound, None).await?;
+        self.wait_healthy(bound, None).await?;
         let what = format!("all writes and requests succeed again ({step})");
         wait::until(&what, bound, INTERVAL, async || {
             lane::recovered(&self.lanes, repaired)

@@ -9,26 +9,31 @@ use futures_util::future::try_join_all;
 use lurus_spec::plan::{Plan, ProcedureKind};
 use lurus_spec::targets::hosts::Hosts;
 
-use super::change::{Change, Described};
-use super::{COMPOSE, Field};
+use super::change::{Change, GeneratedCluster};
+use super::{COMPOSE, HostsTest};
 use crate::lane;
 use crate::runbook::{RunbookStep, steps};
 use crate::wait::{self, INTERVAL};
 
-impl Field {
+impl HostsTest {
     /// Brings the hosts to a description, but for what this test does not start or cannot see.
-    pub(super) async fn roll_out(&mut self, described: &Described) -> Result<()> {
+    pub(super) async fn roll_out(&mut self, described: &GeneratedCluster) -> Result<()> {
         self.open_projects(&described.hosts).await?;
         let runs = |member: &str| self.projects.values().any(|project| project.has(member));
         let members = self.plan.members().map(|(_, member)| member.name.as_str());
         let absent: Vec<&str> = members.filter(|member| !runs(member)).collect();
-        let components = self.plan.order.iter().map(|turn| turn.component.as_str());
+        let components = self
+            .plan
+            .order
+            .iter()
+            .map(|start_step| start_step.component.as_str());
         let unchecked: Vec<&str> = components
             .filter(|own| self.unchecked(own).is_some())
             .collect();
         let part = &self.part;
         let narrow = |plan: &mut Plan| {
-            plan.order.retain(|turn| part.has(turn.component.as_str()));
+            plan.order
+                .retain(|start_step| part.has(start_step.component.as_str()));
             plan.operations
                 .retain(|own, _| !unchecked.contains(&own.as_str()));
             plan.workloads.retain(|group| {
@@ -37,10 +42,10 @@ impl Field {
             });
             // Alerts would fire for whatever is absent.
             for group in plan.workloads.iter_mut().filter(|_| !absent.is_empty()) {
-                group.alarms = None;
+                group.alerts_command = None;
             }
         };
-        let Described { files, cluster, .. } = described;
+        let GeneratedCluster { files, cluster, .. } = described;
         let tools = self.shell.tools();
         Ok(tokio::task::block_in_place(|| {
             files.roll_out(cluster, tools, &narrow)
@@ -68,8 +73,8 @@ impl Field {
 
     /// Runs the check of each component as the book has it, also the steps that a rollout leaves to people.
     pub(super) async fn check_components(&mut self) {
-        for turn in &self.plan.order {
-            let component = turn.component.as_str();
+        for start_step in &self.plan.order {
+            let component = start_step.component.as_str();
             if !self.part.has(component) {
                 continue;
             }
@@ -87,7 +92,7 @@ impl Field {
     /// Repeats the steps of a check until they succeed.
     async fn complete(&self, component: &str) -> Result<()> {
         for step in self.check(component) {
-            let what = format!("{component}: {}", step.says.trim_end_matches(':'));
+            let what = format!("{component}: {}", step.description.trim_end_matches(':'));
             let bound = match step.runs_tasks() {
                 true => self.options.bounds.up,
                 false => self.options.bounds.others * 4,
@@ -110,8 +115,9 @@ impl Field {
         let members = self.plan.members();
         let mut members = members.filter(|(own, _)| self.part.has(own.component.as_str()));
         let lacks_some = members.any(|(_, member)| !runs(member.name.as_str()));
-        let mut turns = self.plan.order.iter();
-        let watches = turns.any(|turn| turn.component.as_str() == component && turn.watches);
+        let mut start_steps = self.plan.order.iter();
+        let watches = start_steps
+            .any(|start_step| start_step.component.as_str() == component && start_step.watches);
         let check = self.check(component);
         let asked = || check.iter().flat_map(|step| &step.lines);
         let is_member = |name: &str| {
@@ -133,10 +139,10 @@ impl Field {
     /// Applies a change while clients write.
     pub(super) async fn make(&mut self, change: &Change) -> Result<()> {
         let bounds = self.options.bounds;
-        let step = change.says;
+        let step = change.description;
         eprintln!("{step}");
-        self.wait_whole(bounds.rejoin, None).await?;
-        for line in &change.shown {
+        self.wait_healthy(bounds.rejoin, None).await?;
+        for line in &change.verify_commands {
             let printed = self.shell.types(&line.types).await?;
             ensure!(
                 printed.trim() != change.answer,
@@ -150,7 +156,7 @@ impl Field {
         self.score
             .check("", &format!("the rollout ends ({step})"), Ok(()));
         let done = Instant::now();
-        for line in &change.shown {
+        for line in &change.verify_commands {
             let printed = self.shell.types(&line.types).await;
             let title = format!("{} has the new value ({step})", line.member);
             let outcome = printed.and_then(|printed| {
@@ -162,7 +168,7 @@ impl Field {
         lane::recover(&self.lanes, done, bounds.others, &mut self.score, step).await;
         lane::stop(&mut self.lanes).await?;
         let pause = ("during the change", (first, Instant::now()));
-        self.judge_pauses(&[], step, &[pause]);
+        self.check_pauses(&[], step, &[pause]);
         self.read_back(step).await;
         self.give_back(step).await
     }

@@ -105,7 +105,7 @@ mod tests {
         for file in [&program, &ip] {
             std::fs::set_permissions(file, Permissions::from_mode(0o755)).unwrap();
         }
-        let shown = ExpectedOutput::of(&compiled.plans["hosts"]);
+        let expected_output = ExpectedOutput::of(&compiled.plans["hosts"]);
         let folder = Utf8Path::from_path(tools.path()).unwrap();
         let shell = SshShell::new(folder.to_owned(), &program).await.unwrap();
         let line = Line::new(
@@ -113,10 +113,10 @@ mod tests {
             "ssh node-1 'sudo ip -brief address'".to_owned(),
         );
         let step = |expect: &str| RunbookStep {
-            says: "Look:".to_owned(),
+            description: "Look:".to_owned(),
             lines: vec![line.clone()],
             expect: Some(expect.to_owned()),
-            outputs: shown.clone(),
+            outputs: expected_output.clone(),
             ..RunbookStep::default()
         };
         let missing = shell.types("ssh node-1 sudo systemctl start no-such-task");

@@ -8,9 +8,9 @@ use std::net::{IpAddr, SocketAddr};
 
 use anyhow::{Context as _, Result, ensure};
 use lurus_spec::literal::{Cidr, Ip};
-use lurus_spec::plan::{Member, Outside, Plan};
+use lurus_spec::plan::{ExternalClients, Member, Plan};
 
-use super::subset::Part;
+use super::subset::ComponentSubset;
 
 /// The name of the machine outside of the cluster.
 pub(super) const CLIENT: &str = "client";
@@ -22,12 +22,12 @@ pub(super) struct Site {
     /// The addresses of a machine outside of the cluster.
     pub(super) client: Vec<IpAddr>,
     /// Every port that a member listens on.
-    pub(super) doors: Vec<Way>,
+    pub(super) ports: Vec<MemberPort>,
 }
 
 /// A port of a member.
 #[derive(Debug)]
-pub(super) struct Way {
+pub(super) struct MemberPort {
     /// The member's service.
     pub(super) service: String,
     pub(super) at: SocketAddr,
@@ -39,7 +39,7 @@ pub(super) struct Way {
 
 impl Site {
     /// The site of a plan of which this part is started.
-    pub(super) fn new(plan: &Plan, part: &Part) -> Result<Self> {
+    pub(super) fn new(plan: &Plan, part: &ComponentSubset) -> Result<Self> {
         let hosts = hosts(plan);
         ensure!(
             hosts.len() > 1,
@@ -54,7 +54,7 @@ impl Site {
         Ok(Self {
             hosts,
             client: client.collect::<Result<_>>()?,
-            doors: doors(plan, part),
+            ports: ports(plan, part),
         })
     }
 }
@@ -93,14 +93,13 @@ fn free(plan: &Plan, network: Cidr) -> Option<Ip> {
 }
 
 /// Every port of every member, and the hosts from which members of this part of the cluster connect to it.
-fn doors(plan: &Plan, part: &Part) -> Vec<Way> {
-    let mut doors = Vec::new();
+fn ports(plan: &Plan, part: &ComponentSubset) -> Vec<MemberPort> {
+    let mut entry_points = Vec::new();
     for (workload, member) in plan.members() {
         for port in &member.ports {
-            let flows = plan
-                .flows
-                .iter()
-                .filter(|flow| !flow.beside && flow.to == workload.name && flow.port == port.name);
+            let flows = plan.flows.iter().filter(|flow| {
+                !flow.same_host_only && flow.to == workload.name && flow.port == port.name
+            });
             let callers = flows.filter_map(|flow| plan.workload(&flow.from));
             let callers = callers.filter(|caller| part.has(caller.component.as_str()));
             let from = callers
@@ -110,9 +109,9 @@ fn doors(plan: &Plan, part: &Part) -> Vec<Way> {
             let anyone = plan.ingress.iter().any(|opening| {
                 opening.group == workload.name
                     && opening.port == port.name
-                    && matches!(opening.from, Outside::Anyone)
+                    && matches!(opening.from, ExternalClients::Anyone)
             });
-            doors.push(Way {
+            entry_points.push(MemberPort {
                 service: member.name.to_string(),
                 at: SocketAddr::new(member.address.addr().into(), port.port.get()),
                 from: from.collect(),
@@ -120,7 +119,7 @@ fn doors(plan: &Plan, part: &Part) -> Vec<Way> {
             });
         }
     }
-    doors
+    entry_points
 }
 
 /// A host in the format of the program that creates it.
@@ -141,16 +140,23 @@ mod tests {
         let cluster = sample::clusters().swap_remove(0);
         let mut compiled = lurus_spec::compile(&cluster).unwrap();
         let plan = compiled.plans.get_mut(Hosts.name()).unwrap();
-        let part = Part::new(plan, &[]).unwrap();
+        let part = ComponentSubset::new(plan, &[]).unwrap();
         let site = Site::new(plan, &part).unwrap();
         let (name, addresses) = site.hosts.first_key_value().unwrap();
         assert_eq!(
             named(name, addresses),
             "node-1=10.0.0.11,10.0.1.11,10.0.2.11"
         );
-        assert!(!site.hosts.values().any(|own| own.contains(&site.client[0])));
+        assert!(
+            !site
+                .hosts
+                .values()
+                .any(|item| item.contains(&site.client[0]))
+        );
         for workload in &mut plan.workloads {
-            workload.members.retain(|own| own.host.as_str() == "node-1");
+            workload
+                .members
+                .retain(|item| item.host.as_str() == "node-1");
         }
         let refusal = Site::new(plan, &part).unwrap_err().to_string();
         assert!(refusal.contains("none may be lost"), "{refusal}");

@@ -16,15 +16,15 @@ use serde_json::Value;
 use super::COMPOSE;
 
 /// The components that are started; empty for all.
-pub(super) struct Part(BTreeSet<String>);
+pub(super) struct ComponentSubset(BTreeSet<String>);
 
-impl Part {
+impl ComponentSubset {
     /// The part of the plan that has these components.
     pub(super) fn new(plan: &Plan, names: &[String]) -> Result<Self> {
         let all: BTreeSet<&str> = plan
             .order
             .iter()
-            .map(|turn| turn.component.as_str())
+            .map(|start_step| start_step.component.as_str())
             .collect();
         let mut unknown: Vec<&str> = names.iter().map(String::as_str).collect();
         unknown.retain(|name| !all.contains(name));
@@ -101,7 +101,7 @@ mod tests {
 
     #[test]
     fn the_others_are_in_no_file() {
-        let part = Part(BTreeSet::from(["pg".to_owned()]));
+        let part = ComponentSubset(BTreeSet::from(["pg".to_owned()]));
         let labelled =
             |component: &str| json!({"labels": {"acme.component": component, "acme.host": "a"}});
         let file =

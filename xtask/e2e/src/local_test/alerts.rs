@@ -10,23 +10,23 @@ use std::time::{Duration, Instant};
 use anyhow::{Result, anyhow, ensure};
 use futures_util::future::join_all;
 
-use super::Drill;
+use super::LocalTest;
 use super::round::Round;
-use crate::compose::Inside as _;
-use crate::monitoring::{AlertState, Watch};
-use crate::service::{Alarm, Cause};
+use crate::compose::ContainerExec as _;
+use crate::monitoring::{AlertState, Monitoring};
+use crate::service::{AlertCase, Cause};
 use crate::wait::{self, INTERVAL};
 
 /// Time limit until Prometheus sees every instance and has evaluated every rule. This is a few of its intervals, including the
 /// slow start of some instances.
-const SEEN: Duration = Duration::from_secs(120);
+const SCRAPE_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Time limit from a cause until its alert appears, without the time that the rule waits: exporter, scrape, evaluation, and
 /// delivery to Alertmanager.
-const NOTICED: Duration = Duration::from_secs(120);
+const ALERT_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Conditions that have to last longer than this stay while other rounds run.
-const KEPT_UP: Duration = Duration::from_secs(120);
+const LONG_CONDITION: Duration = Duration::from_secs(120);
 
 /// Time limit until an alert ends after its cause is removed.
 const ENDED: Duration = Duration::from_secs(180);
@@ -35,26 +35,26 @@ const ENDED: Duration = Duration::from_secs(180);
 pub(super) const OFTEN: Duration = Duration::from_secs(2);
 
 /// An alert that the test waits for.
-pub(super) struct Expected {
-    alarm: Alarm,
+pub(super) struct ExpectedAlert {
+    alert: AlertCase,
     /// How long its condition must hold before it fires.
-    held: Duration,
+    pending_for: Duration,
     /// When the test created its cause.
     begun: Instant,
 }
 
-impl Expected {
+impl ExpectedAlert {
     /// The time limit from the cause until Alertmanager has the alert.
     fn bound(&self) -> Duration {
-        self.held + self.alarm.builds_up + NOTICED
+        self.pending_for + self.alert.builds_up + ALERT_TIMEOUT
     }
 
     /// Waits until Alertmanager has the alert. Returns the time since the cause.
-    async fn comes(&self, watch: &Watch) -> (Result<()>, Duration) {
-        let what = format!("{} fires", self.alarm.alert);
+    async fn wait_firing(&self, watch: &Monitoring) -> (Result<()>, Duration) {
+        let what = format!("{} fires", self.alert.alert);
         let left = self.bound().saturating_sub(self.begun.elapsed());
         let came = wait::until(&what, left, OFTEN, async || {
-            let state = watch.state(self.alarm.alert).await?;
+            let state = watch.state(self.alert.alert).await?;
             ensure!(state == AlertState::Received, "the alert is {state:?}");
             Ok(())
         });
@@ -62,9 +62,9 @@ impl Expected {
     }
 }
 
-impl Drill {
+impl LocalTest {
     /// Causes all alerts that the test can cause, at the same time. Returns the alerts that take long; their causes stay.
-    pub(super) async fn alarms(&mut self) -> Result<Vec<Expected>> {
+    pub(super) async fn trigger_alerts(&mut self) -> Result<Vec<ExpectedAlert>> {
         let Some(watch) = self.watch.take() else {
             return Ok(Vec::new());
         };
@@ -77,7 +77,7 @@ impl Drill {
     /// Runs rounds that the remaining causes do not affect, waits for the alerts of these causes, and removes them.
     pub(super) async fn meanwhile(
         &mut self,
-        standing: Vec<Expected>,
+        standing: Vec<ExpectedAlert>,
         rounds: &[Round],
     ) -> Result<()> {
         let watch = self.watch.take();
@@ -85,7 +85,7 @@ impl Drill {
             let Some(watch) = &watch else {
                 return Ok(Vec::new());
             };
-            let coming = standing.iter().map(|expected| expected.comes(watch));
+            let coming = standing.iter().map(|expected| expected.wait_firing(watch));
             Ok(join_all(coming).await)
         };
         let going = async {
@@ -99,7 +99,7 @@ impl Drill {
             && !standing.is_empty()
         {
             eprintln!("alerts that take longer");
-            self.told(&standing, came);
+            self.record_alerts(&standing, came);
             self.end(watch, &standing).await?;
         }
         self.watch = watch;
@@ -107,7 +107,10 @@ impl Drill {
     }
 
     /// Checks the targets, rules and panels. Returns the alerts, with the time for which each condition must hold.
-    pub(super) async fn check_collection(&mut self, watch: &Watch) -> BTreeMap<String, Duration> {
+    pub(super) async fn check_collection(
+        &mut self,
+        watch: &Monitoring,
+    ) -> BTreeMap<String, Duration> {
         for service in &self.unseen {
             let what = format!("metrics of {service}");
             self.score.leave_out(&what, "excluded on the command line");
@@ -115,18 +118,19 @@ impl Drill {
         let start = Instant::now();
         let mut seen = 0;
         let what = "Prometheus sees every instance";
-        let outcome = wait::until(what, SEEN, INTERVAL, async || {
+        let outcome = wait::until(what, SCRAPE_TIMEOUT, INTERVAL, async || {
             let is_away = |name: &str| !self.project.has(name) || self.unseen.contains(name);
-            seen = watch.seen(is_away).await?;
+            seen = watch.count_targets(is_away).await?;
             Ok(())
         })
         .await;
         let title = format!("monitoring: Prometheus sees all {seen} instances");
         self.score.check("", &title, outcome);
-        self.score.happened("alerts", what, start, SEEN);
+        self.score
+            .record_event("alerts", what, start, SCRAPE_TIMEOUT);
 
         let mut rules = BTreeMap::new();
-        let left = SEEN.saturating_sub(start.elapsed());
+        let left = SCRAPE_TIMEOUT.saturating_sub(start.elapsed());
         let what = "Prometheus evaluates every rule";
         let outcome = wait::until(what, left, INTERVAL, async || {
             rules = watch.rules().await?;
@@ -142,63 +146,67 @@ impl Drill {
         rules
     }
 
-    async fn watched(&mut self, watch: &Watch) -> Result<Vec<Expected>> {
+    async fn watched(&mut self, watch: &Monitoring) -> Result<Vec<ExpectedAlert>> {
         let rules = self.check_collection(watch).await;
         let mut all = Vec::new();
         for service in &self.services {
-            let Some(alarm) = service.alarm(&self.project).await? else {
+            let Some(alert) = service.alert_case(&self.project).await? else {
                 continue;
             };
-            let Some(held) = rules.get(alarm.alert) else {
+            let Some(held) = rules.get(alert.alert) else {
                 let missing = Err(anyhow!("Prometheus has no rule with this name"));
-                let title = format!("{} fires ({})", alarm.alert, alarm.cause);
+                let title = format!("{} fires ({})", alert.alert, alert.cause);
                 self.score.check(service.component(), &title, missing);
                 continue;
             };
-            all.push(Expected {
-                alarm,
-                held: *held,
+            all.push(ExpectedAlert {
+                alert,
+                pending_for: *held,
                 begun: Instant::now(),
             });
         }
         self.provoke(watch, all).await
     }
 
-    async fn provoke(&mut self, watch: &Watch, mut all: Vec<Expected>) -> Result<Vec<Expected>> {
-        for Expected { alarm, .. } in &all {
-            let state = watch.state(alarm.alert).await?;
+    async fn provoke(
+        &mut self,
+        watch: &Monitoring,
+        mut all: Vec<ExpectedAlert>,
+    ) -> Result<Vec<ExpectedAlert>> {
+        for ExpectedAlert { alert, .. } in &all {
+            let state = watch.state(alert.alert).await?;
             let silent = match state == AlertState::Silent {
                 true => Ok(()),
                 false => Err(anyhow!("the alert is {state:?} before the test causes it")),
             };
-            let title = format!("{} does not fire while the cluster works", alarm.alert);
+            let title = format!("{} does not fire while the cluster works", alert.alert);
             self.score.check("", &title, silent);
         }
-        for lane in self.lanes.iter_mut().filter(|lane| lane.door.is_some()) {
+        for lane in self.lanes.iter_mut().filter(|lane| lane.address.is_some()) {
             lane.start();
         }
         for expected in &mut all {
-            let stands = match expected.held > KEPT_UP {
+            let stands = match expected.pending_for > LONG_CONDITION {
                 true => "; this lasts during the next losses",
                 false => "",
             };
-            eprintln!("  {}{stands}", expected.alarm.cause);
+            eprintln!("  {}{stands}", expected.alert.cause);
             expected.begun = Instant::now();
-            self.make(&expected.alarm.cause).await?;
+            self.make(&expected.alert.cause).await?;
         }
         let (standing, short): (Vec<_>, Vec<_>) = all
             .into_iter()
-            .partition(|expected| expected.held > KEPT_UP);
-        let came = join_all(short.iter().map(|expected| expected.comes(watch))).await;
-        self.told(&short, came);
+            .partition(|expected| expected.pending_for > LONG_CONDITION);
+        let came = join_all(short.iter().map(|expected| expected.wait_firing(watch))).await;
+        self.record_alerts(&short, came);
         self.end(watch, &short).await?;
         Ok(standing)
     }
 
     /// Records which alerts Alertmanager received, and when.
-    fn told(&mut self, all: &[Expected], came: Vec<(Result<()>, Duration)>) {
+    fn record_alerts(&mut self, all: &[ExpectedAlert], came: Vec<(Result<()>, Duration)>) {
         for (expected, (came, after)) in all.iter().zip(came) {
-            let Alarm { alert, cause, .. } = &expected.alarm;
+            let AlertCase { alert, cause, .. } = &expected.alert;
             let title = format!("Alertmanager receives {alert} ({cause})");
             self.score.check("", &title, came);
             let event = format!("Alertmanager receives {alert}");
@@ -208,32 +216,33 @@ impl Drill {
     }
 
     /// Removes the causes, and waits until the alerts have ended and every member has rejoined.
-    async fn end(&mut self, watch: &Watch, all: &[Expected]) -> Result<()> {
-        let gone = Instant::now();
-        for Expected { alarm, .. } in all {
-            self.undo(&alarm.cause).await?;
+    async fn end(&mut self, watch: &Monitoring, all: &[ExpectedAlert]) -> Result<()> {
+        let removed = Instant::now();
+        for ExpectedAlert { alert, .. } in all {
+            self.undo(&alert.cause).await?;
         }
         for lane in &mut self.lanes {
             lane.stop().await?;
         }
-        let ending = all.iter().map(async |Expected { alarm, .. }| {
-            let what = format!("{} ends", alarm.alert);
-            let left = ENDED.saturating_sub(gone.elapsed());
+        let ending = all.iter().map(async |ExpectedAlert { alert, .. }| {
+            let what = format!("{} ends", alert.alert);
+            let left = ENDED.saturating_sub(removed.elapsed());
             let ended = wait::until(&what, left, OFTEN, async || {
-                let state = watch.state(alarm.alert).await?;
+                let state = watch.state(alert.alert).await?;
                 ensure!(state == AlertState::Silent, "the alert is {state:?}");
                 Ok(())
             });
-            (ended.await, gone.elapsed())
+            (ended.await, removed.elapsed())
         });
-        for (Expected { alarm, .. }, (ended, after)) in all.iter().zip(join_all(ending).await) {
-            let title = format!("{} ends after its cause is removed", alarm.alert);
+        for (ExpectedAlert { alert, .. }, (ended, after)) in all.iter().zip(join_all(ending).await)
+        {
+            let title = format!("{} ends after its cause is removed", alert.alert);
             self.score.check("", &title, ended);
-            let event = format!("{} has ended", alarm.alert);
+            let event = format!("{} has ended", alert.alert);
             self.score.measure("alerts", &event, after, ENDED);
         }
-        self.wait_whole(self.bounds.rejoin).await?;
-        let of: Vec<&str> = all.iter().map(|expected| expected.alarm.alert).collect();
+        self.wait_healthy(self.bounds.rejoin).await?;
+        let of: Vec<&str> = all.iter().map(|expected| expected.alert.alert).collect();
         self.read_back(&format!("after {}", of.join(", "))).await;
         Ok(())
     }
@@ -241,7 +250,7 @@ impl Drill {
     async fn make(&self, cause: &Cause) -> Result<()> {
         match cause {
             Cause::Stopped(services) => self.project.kill(services).await,
-            Cause::Said {
+            Cause::Command {
                 service, command, ..
             } => self.project.exec(service, command).await.map(drop),
         }
@@ -255,7 +264,9 @@ impl Drill {
                 }
                 Ok(())
             }
-            Cause::Said { service, undo, .. } => self.project.exec(service, undo).await.map(drop),
+            Cause::Command { service, undo, .. } => {
+                self.project.exec(service, undo).await.map(drop)
+            }
         }
     }
 }

@@ -5,18 +5,18 @@
 
 use std::time::Duration;
 
-use super::Drill;
+use super::LocalTest;
 use super::alerts::OFTEN;
-use crate::monitoring::Watch;
-use crate::tls::Trust;
+use crate::monitoring::Monitoring;
+use crate::tls::ClusterCa;
 use crate::{consul, dashboard, wait};
 
 /// Time limit until the monitoring knows the new cluster: a few probes, recordings and scrapes, one after the other.
 const KNOWN: Duration = Duration::from_secs(120);
 
-impl Drill {
+impl LocalTest {
     /// Checks that every panel's query gets an answer, and that every aggregate arrives at the Prometheus that collects it.
-    pub(super) async fn values(&mut self, watch: &Watch) {
+    pub(super) async fn values(&mut self, watch: &Monitoring) {
         match dashboard::panels(&self.directory) {
             Ok(panels) if panels.is_empty() => {}
             Ok(panels) => {
@@ -57,7 +57,7 @@ impl Drill {
             if !members.any(|member| self.project.has(&member.service)) {
                 continue;
             }
-            let (mut listed, trust) = (0, Trust::new(&self.directory));
+            let (mut listed, trust) = (0, ClusterCa::new(&self.directory));
             let component = &consul.component;
             let what = "the catalogue lists every instance";
             let outcome = wait::until(what, KNOWN, OFTEN, async || {

@@ -1,7 +1,7 @@
 //! Chooses the members that are killed together: first those on the way of a request, layer by layer; then the leaders, the
 //! followers, and the members that requests do not depend on.
 //!
-//! In: the services, the layout and the flows. Out: [`Round`]s, and the [`Loss`]es of each at the time when it begins. This
+//! In: the services, the layout and the flows. Out: [`Round`]s, and the [`KilledMember`]es of each at the time when it begins. This
 //! module does not kill anything, and does not know any product.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -10,7 +10,7 @@ use std::time::Duration;
 use anyhow::Result;
 use lurus_spec::targets::compose::ServiceKind;
 
-use super::Bounds;
+use super::Limits;
 use crate::compose::Project;
 use crate::layout::Layout;
 use crate::service::{Service, Victim};
@@ -38,32 +38,32 @@ pub(super) enum Round {
 pub(super) struct Rounds {
     /// The members on the way of a request. No data service loses a member here, so tests of data services can run at the same
     /// time.
-    pub(super) way: Vec<Round>,
+    pub(super) request_path: Vec<Round>,
     /// The data services, and the members beside them.
     pub(super) members: Vec<Round>,
 }
 
 /// A member that a round kills.
 #[derive(Debug)]
-pub(super) struct Loss {
+pub(super) struct KilledMember {
     pub(super) victim: Victim,
     /// The index of its service in the list of services, if it belongs to one.
-    pub(super) place: Option<usize>,
+    pub(super) service_index: Option<usize>,
 }
 
 /// How long clients write while the lost members are away, counted from the first answer.
-const AWAY: Duration = Duration::from_secs(5);
+const DOWNTIME: Duration = Duration::from_secs(5);
 
 /// How long a member without writes stays away. Members that depend on it may keep a lease for a while (30 s by default for
 /// Patroni), so a shorter absence would show nothing.
-const AWAY_UNWATCHED: Duration = Duration::from_secs(40);
+const IDLE_DOWNTIME: Duration = Duration::from_secs(40);
 
-/// The rounds of a run, each list in order. `doors` are the groups that clients connect to.
+/// The rounds of a run, each list in order. `entry_points` are the groups that clients connect to.
 pub(super) fn rounds(
     services: &[Service],
     project: &Project,
     flows: &BTreeMap<String, BTreeSet<String>>,
-    doors: &BTreeSet<String>,
+    entry_points: &BTreeSet<String>,
 ) -> Rounds {
     let layout = project.layout();
     let (mut stateful, mut edge) = (BTreeSet::new(), BTreeSet::new());
@@ -88,7 +88,7 @@ pub(super) fn rounds(
         }
     }
     let stateless = &running - &stateful;
-    let layers = layers(&edge, doors, &stateless, flows);
+    let layers = layers(&edge, entry_points, &stateless, flows);
     let way: BTreeSet<String> = layers.iter().flatten().cloned().collect();
     let bystanders = &stateless - &way;
     let mut depths = layers.iter();
@@ -99,7 +99,7 @@ pub(super) fn rounds(
         behind: answered_by.is_none_or(|answers| depth > answers),
     });
     Rounds {
-        way: way.collect(),
+        request_path: way.collect(),
         members: vec![
             Round::Leaders,
             Round::Followers,
@@ -112,13 +112,13 @@ pub(super) fn rounds(
 /// another one of its layer, it gets a later layer, because losing the front one would cut off both.
 fn layers(
     edge: &BTreeSet<String>,
-    doors: &BTreeSet<String>,
+    entry_points: &BTreeSet<String>,
     known: &BTreeSet<String>,
     flows: &BTreeMap<String, BTreeSet<String>>,
 ) -> Vec<BTreeSet<String>> {
     let mut layers = Vec::new();
     let mut seen = BTreeSet::new();
-    for roots in [edge, doors] {
+    for roots in [edge, entry_points] {
         let mut next: BTreeSet<String> = roots.intersection(known).cloned().collect();
         loop {
             let waiting: BTreeSet<String> = next.difference(&seen).cloned().collect();
@@ -170,15 +170,15 @@ impl Round {
     }
 
     /// How long the lost members are away.
-    pub(super) fn away(&self) -> Duration {
+    pub(super) fn downtime(&self) -> Duration {
         match self {
-            Self::Leaders | Self::Followers | Self::Layer { .. } => AWAY,
-            Self::Bystanders(_) => AWAY_UNWATCHED,
+            Self::Leaders | Self::Followers | Self::Layer { .. } => DOWNTIME,
+            Self::Bystanders(_) => IDLE_DOWNTIME,
         }
     }
 
     /// How long requests from outside may fail in this round.
-    pub(super) fn edge_bound(&self, bounds: &Bounds) -> Duration {
+    pub(super) fn edge_bound(&self, bounds: &Limits) -> Duration {
         match self {
             // An answer needs every component, so requests fail until the last one is back.
             Self::Leaders => bounds.postgres.max(bounds.redis).max(bounds.nats),
@@ -192,17 +192,20 @@ impl Round {
         &self,
         services: &[Service],
         project: &Project,
-    ) -> Result<Vec<Loss>> {
+    ) -> Result<Vec<KilledMember>> {
         let mut losses = Vec::new();
-        for (place, service) in services.iter().enumerate() {
+        for (service_index, service) in services.iter().enumerate() {
             let victim = match self {
-                Self::Leaders if service.keeps() => service.leader(project).await?,
-                Self::Bystanders(_) if !service.keeps() => service.leader(project).await?,
+                Self::Leaders if service.is_durable() => service.leader(project).await?,
+                Self::Bystanders(_) if !service.is_durable() => service.leader(project).await?,
                 Self::Followers => service.follower(project).await?,
                 Self::Leaders | Self::Bystanders(_) | Self::Layer { .. } => None,
             };
-            let place = Some(place);
-            losses.extend(victim.map(|victim| Loss { victim, place }));
+            let service_index = Some(service_index);
+            losses.extend(victim.map(|victim| KilledMember {
+                victim,
+                service_index,
+            }));
         }
         match self {
             Self::Leaders | Self::Followers => {}
@@ -221,7 +224,7 @@ fn one_of_each<'a>(
     groups: &'a BTreeSet<String>,
     layout: &'a Layout,
     has: impl Fn(&str) -> bool,
-) -> impl Iterator<Item = Loss> + 'a {
+) -> impl Iterator<Item = KilledMember> + 'a {
     let mut hosts: BTreeMap<&str, usize> = BTreeMap::new();
     let mut members: BTreeMap<&str, Vec<(&str, &str)>> = BTreeMap::new();
     for (name, service) in layout.services().filter(|(name, _)| has(name)) {
@@ -238,8 +241,11 @@ fn one_of_each<'a>(
         let there = members.iter().find(|(_, own)| Some(*own) == host);
         let (name, _) = there.or(members.last())?;
         let role = format!("one of {} {group}", members.len());
-        let (victim, place) = (Victim::unasked(name, role), None);
-        Some(Loss { victim, place })
+        let (victim, service_index) = (Victim::unused_member(name, role), None);
+        Some(KilledMember {
+            victim,
+            service_index,
+        })
     })
 }
 

@@ -5,21 +5,21 @@ use std::time::Duration;
 
 use anyhow::{Result, ensure};
 
-use super::{Alert, Asked, TARGETS, Targets, Watch, Wrapped};
+use super::{Alert, ApiResponse, MonitoredServer, Monitoring, TARGETS, Targets};
 use crate::wait;
 
-impl Watch {
+impl Monitoring {
     /// Waits until every rule has been evaluated again, and none has an alert. An earlier evaluation may have had no samples yet.
     /// Alerts with an `ignored` name do not count, nor those about targets that are `is_away`.
-    pub(crate) async fn quiet(
+    pub(crate) async fn wait_no_alerts(
         &self,
         bound: Duration,
         ignored: &[&str],
         is_away: impl Fn(&str) -> bool,
     ) -> Result<()> {
         let mut away = Vec::new();
-        for Asked { client, .. } in &self.collectors {
-            let targets: Wrapped<Targets> = client.json(TARGETS).await?;
+        for MonitoredServer { client, .. } in &self.collectors {
+            let targets: ApiResponse<Targets> = client.json(TARGETS).await?;
             let targets = targets.data.active_targets.into_iter();
             away.extend(targets.filter(|target| is_away(target.host())));
         }

@@ -8,13 +8,13 @@ use anyhow::{Context, Result, bail, ensure};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::Deserialize;
 
-use super::{Asked, TARGETS, Targets, Watch, Wrapped};
+use super::{ApiResponse, MonitoredServer, Monitoring, TARGETS, Targets};
 use crate::dashboard::Panel;
 use crate::http::Client;
 
 /// The answer of `GET /api/v1/query`, also if the query is refused.
 #[derive(Deserialize)]
-struct Answer {
+struct QueryResponse {
     status: String,
     #[serde(default)]
     error: String,
@@ -22,7 +22,7 @@ struct Answer {
 
 /// The data of an answer with instant vectors.
 #[derive(Deserialize)]
-struct Found {
+struct QueryData {
     result: Vec<Series>,
 }
 
@@ -31,21 +31,27 @@ struct Series {
     metric: BTreeMap<String, String>,
 }
 
-impl Watch {
+impl Monitoring {
     /// Checks that every Prometheus answers the queries of all panels. An answer without rows is valid.
     ///
     /// # Errors
     /// When a panel gets no answer. The error names the first one, and the reason.
     pub(crate) async fn answers(&self, panels: &[Panel]) -> Result<()> {
-        for Asked { service, client } in &self.collectors {
-            for Panel { what, expression } in panels {
+        for MonitoredServer { service, client } in &self.collectors {
+            for Panel {
+                description,
+                expression,
+            } in panels
+            {
                 let path = format!("/api/v1/query?query={}", encoded(expression));
                 let answer = client.get(&path).await?;
-                let read: Answer = serde_json::from_str(&answer.text)
-                    .with_context(|| format!("{service} answers {what} with {}", answer.status))?;
+                let read: QueryResponse =
+                    serde_json::from_str(&answer.text).with_context(|| {
+                        format!("{service} answers {description} with {}", answer.status)
+                    })?;
                 ensure!(
                     read.status == "success",
-                    "{service} does not answer {what}, `{expression}`: {}",
+                    "{service} does not answer {description}, `{expression}`: {}",
                     read.error
                 );
             }
@@ -60,10 +66,10 @@ impl Watch {
     /// When an aggregate is missing, or the other Prometheus has none.
     pub(crate) async fn aggregates(&self) -> Result<Option<usize>> {
         let mut taken = None;
-        for Asked { service, client } in &self.collectors {
-            let targets: Wrapped<Targets> = client.json(TARGETS).await?;
+        for MonitoredServer { service, client } in &self.collectors {
+            let targets: ApiResponse<Targets> = client.json(TARGETS).await?;
             for target in &targets.data.active_targets {
-                let own = |source: &&Asked| source.service == target.host();
+                let own = |source: &&MonitoredServer| source.service == target.host();
                 let Some(selector) = federated(&target.scrape_url) else {
                     continue;
                 };
@@ -102,7 +108,7 @@ fn federated(address: &str) -> Option<&str> {
 async fn names(client: &Client, selector: &str) -> Result<BTreeSet<String>> {
     let count = encoded("count by (__name__) (");
     let path = format!("/api/v1/query?query={count}{selector}%29");
-    let found: Wrapped<Found> = client.json(&path).await?;
+    let found: ApiResponse<QueryData> = client.json(&path).await?;
     let series = found.data.result.into_iter();
     Ok(series
         .filter_map(|mut series| series.metric.remove("__name__"))
@@ -136,12 +142,12 @@ mod tests {
 
     #[test]
     fn answers_are_read_as_prometheus_gives_them() {
-        let refused: Answer = serde_json::from_str(
+        let refused: QueryResponse = serde_json::from_str(
             r#"{"status": "error", "errorType": "bad_data", "error": "invalid parameter \"query\""}"#,
         )
         .unwrap();
         assert_eq!(refused.error, "invalid parameter \"query\"");
-        let found: Wrapped<Found> = serde_json::from_str(
+        let found: ApiResponse<QueryData> = serde_json::from_str(
             r#"{"status": "success", "data": {"resultType": "vector", "result":
             [{"metric": {"__name__": "job:up:ratio"}, "value": [1700000000.1, "3"]}]}}"#,
         )

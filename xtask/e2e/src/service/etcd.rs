@@ -6,7 +6,7 @@ use anyhow::{Context, Result, bail, ensure};
 use serde::Deserialize;
 
 use super::Victim;
-use crate::compose::Inside;
+use crate::compose::ContainerExec;
 use crate::contract::{self, Member};
 
 pub struct Etcd {
@@ -39,16 +39,16 @@ struct Header {
 }
 
 impl Etcd {
-    pub async fn leader(&self, inside: &impl Inside) -> Result<Victim> {
+    pub async fn leader(&self, inside: &impl ContainerExec) -> Result<Victim> {
         // A member that is away does not answer, and is not the leader.
         let answers = self.statuses(inside).await.into_iter();
         let statuses = answers.filter_map(|(member, status)| Some((member, status.ok()?)));
         let leader = leader(&statuses.collect::<Vec<_>>())?;
         let role = format!("leader of {}", self.entry.component);
-        Ok(Victim::unasked(&leader.service, role))
+        Ok(Victim::unused_member(&leader.service, role))
     }
 
-    pub async fn whole(&self, inside: &impl Inside) -> Result<()> {
+    pub async fn check_healthy(&self, inside: &impl ContainerExec) -> Result<()> {
         let answers = self.statuses(inside).await.into_iter();
         let statuses = answers.map(|(member, status)| Ok((member, status?)));
         let statuses = statuses.collect::<Result<Vec<_>>>()?;
@@ -64,7 +64,7 @@ impl Etcd {
     }
 
     /// The status of each member, in the order of the contract.
-    async fn statuses(&self, inside: &impl Inside) -> Vec<(&Member, Result<Status>)> {
+    async fn statuses(&self, inside: &impl ContainerExec) -> Vec<(&Member, Result<Status>)> {
         let mut statuses = Vec::new();
         for member in &self.entry.members {
             let text = inside.exec(&member.service, &member.status).await;

@@ -10,15 +10,15 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
 
-use super::{Alarm, Cause, CheckResult, Offer};
+use super::{AlertCase, Cause, CheckResult, LaneSpec};
 use crate::contract::{self, AddressedMember, Route};
-use crate::http::{Authority, Client};
+use crate::http::{Client, TrustedCas};
 use crate::layout::Layout;
-use crate::ledger::Answer;
+use crate::ledger::WriteResult;
 
 pub struct Https {
     pub(super) entry: contract::Https,
-    authority: Authority,
+    ca: TrustedCas,
 }
 
 /// One route through one address.
@@ -29,7 +29,7 @@ pub struct Writer {
 }
 
 /// Events with at least this time between them were not held back.
-const APART: Duration = Duration::from_millis(50);
+const MIN_GAP: Duration = Duration::from_millis(50);
 
 /// The number of events that must arrive separately.
 const APARTS: usize = 3;
@@ -42,7 +42,7 @@ impl Https {
         let files = names.map(|name| provided.join(name).join("tls.crt"));
         Ok(Self {
             entry: entry.clone(),
-            authority: Authority::read(files)?,
+            ca: TrustedCas::read(files)?,
         })
     }
 
@@ -82,7 +82,7 @@ impl Https {
                 self.entry.component, member.service
             );
             let opened = async {
-                let client = Client::secure(member.address.socket(), host, &self.authority)?;
+                let client = Client::secure(member.address.socket(), host, &self.ca)?;
                 client.websocket(path).await
             };
             steps.push((title, opened.await));
@@ -90,7 +90,7 @@ impl Https {
         steps
     }
 
-    pub fn lanes(&self) -> Result<Vec<Offer>> {
+    pub fn lanes(&self) -> Result<Vec<LaneSpec>> {
         // One route of each kind is enough to show the effect of a lost member.
         let first = |streaming| {
             let mut routes = self.entry.routes.iter();
@@ -100,10 +100,10 @@ impl Https {
         for route in [first(false), first(true)].into_iter().flatten() {
             for member in &self.entry.members {
                 let Route { host, path, .. } = route;
-                offers.push(Offer {
+                offers.push(LaneSpec {
                     key: format!("{host}{path} {}", member.address),
                     title: format!("{host}{path} through {}", member.service),
-                    door: Some(member.address.socket()),
+                    address: Some(member.address.socket()),
                     writer: super::Writer::Https(self.writer(member, route)?),
                 });
             }
@@ -112,12 +112,12 @@ impl Https {
     }
 
     /// The alert for one stopped instance of an answering service, while its other instances work.
-    pub fn alarm(&self, layout: &Layout) -> Option<Alarm> {
+    pub fn alert_case(&self, layout: &Layout) -> Option<AlertCase> {
         let group = self.answering().last()?;
         let instances = layout.services();
         let instances = instances.filter(|(name, _)| layout.group(name) == group);
         let (instance, _) = instances.last()?;
-        Some(Alarm {
+        Some(AlertCase {
             alert: "ServiceInstanceDown",
             cause: Cause::Stopped(vec![instance.to_owned()]),
             builds_up: Duration::ZERO,
@@ -126,7 +126,7 @@ impl Https {
 
     fn writer(&self, member: &AddressedMember, route: &Route) -> Result<Writer> {
         Ok(Writer {
-            client: Client::secure(member.address.socket(), &route.host, &self.authority)?,
+            client: Client::secure(member.address.socket(), &route.host, &self.ca)?,
             path: route.path.clone(),
             streaming: route.streaming,
         })
@@ -135,26 +135,26 @@ impl Https {
 
 impl Writer {
     /// The time between two requests.
-    pub const PACE: Duration = Duration::from_millis(200);
+    pub const INTERVAL: Duration = Duration::from_millis(200);
 
-    pub async fn write(&mut self) -> Result<Answer> {
+    pub async fn write(&mut self) -> Result<WriteResult> {
         if self.streaming {
             let moments = self.client.events(&self.path).await?;
-            came_apart(&moments)?;
+            check_streamed(&moments)?;
         } else {
             let answer = self.client.get(&self.path).await?;
             let (status, text) = (answer.status, answer.beginning());
             ensure!(status == 200, "{status}: {text}");
         }
         // Requests store nothing that could be read back.
-        Ok(Answer::Unconfirmed)
+        Ok(WriteResult::Unconfirmed)
     }
 }
 
 /// Checks that the parts of a stream arrive when they are sent, and not all at the end.
-fn came_apart(moments: &[Instant]) -> Result<()> {
+fn check_streamed(moments: &[Instant]) -> Result<()> {
     let pairs = moments.windows(2);
-    let apart = pairs.filter(|pair| pair[1].duration_since(pair[0]) >= APART);
+    let apart = pairs.filter(|pair| pair[1].duration_since(pair[0]) >= MIN_GAP);
     let (parts, apart) = (moments.len(), apart.count());
     ensure!(
         apart + 1 >= APARTS,
@@ -174,10 +174,12 @@ mod tests {
             let times = milliseconds.iter().copied();
             times.map(|at| zero + Duration::from_millis(at)).collect()
         };
-        assert!(came_apart(&at(&[0, 200, 400, 600, 601])).is_ok());
-        let refusal = came_apart(&at(&[0, 1, 2, 3, 800])).unwrap_err().to_string();
+        assert!(check_streamed(&at(&[0, 200, 400, 600, 601])).is_ok());
+        let refusal = check_streamed(&at(&[0, 1, 2, 3, 800]))
+            .unwrap_err()
+            .to_string();
         let held_back = "of 5 parts only 1 arrived separately";
         assert!(refusal.contains(held_back), "{refusal}");
-        assert!(came_apart(&[]).is_err());
+        assert!(check_streamed(&[]).is_err());
     }
 }

@@ -13,10 +13,10 @@ use async_nats::jetstream::stream::{ClusterInfo, Stream};
 use async_nats::{ConnectOptions, ServerAddr};
 use futures_util::StreamExt;
 
-use super::{Alarm, Cause, CheckResult, Offer, Victim};
+use super::{AlertCase, Cause, CheckResult, LaneSpec, Victim};
 use crate::contract::{self, Clients};
-use crate::ledger::Answer;
-use crate::tls::{Following, Trust, Way};
+use crate::ledger::WriteResult;
+use crate::tls::{AdaptiveConnection, ClusterCa, ConnectionMode};
 use crate::wait;
 
 #[derive(Clone)]
@@ -24,14 +24,14 @@ pub struct JetStream {
     pub(super) entry: contract::JetStream,
     pub(super) password: String,
     pub(super) writer: String,
-    pub(super) trust: Trust,
+    pub(super) trust: ClusterCa,
 }
 
 /// A publisher that knows all servers and stays connected, like an application.
 pub struct Writer {
     subject: String,
     lane: String,
-    context: Following<JetStream>,
+    context: AdaptiveConnection<JetStream>,
 }
 
 /// The time limit for connecting to one server.
@@ -65,12 +65,12 @@ impl JetStream {
         vec![(title, self.publish_and_consume().await)]
     }
 
-    pub fn lanes(&self) -> Vec<Offer> {
+    pub fn lanes(&self) -> Vec<LaneSpec> {
         let stream = self.entry.stream.clone();
         let title = format!("{} stream {stream}", self.entry.component);
-        vec![Offer {
+        vec![LaneSpec {
             title,
-            door: None,
+            address: None,
             writer: super::Writer::JetStream(self.writer(&stream)),
             key: stream,
         }]
@@ -94,24 +94,24 @@ impl JetStream {
         let mut members = self.entry.members.iter();
         let member = members.find(|member| followers.iter().any(|peer| peer.name == member.name()));
         let role = format!("follower of {}", self.entry.stream);
-        Ok(member.map(|member| Victim::unasked(&member.service, role)))
+        Ok(member.map(|member| Victim::unused_member(&member.service, role)))
     }
 
     /// The alert for a stopped server that is not the leader.
-    pub async fn alarm(&self) -> Result<Option<Alarm>> {
-        Ok(self.follower().await?.map(|victim| Alarm {
+    pub async fn alert_case(&self) -> Result<Option<AlertCase>> {
+        Ok(self.follower().await?.map(|victim| AlertCase {
             alert: "NatsRoutesMissing",
             cause: Cause::Stopped(vec![victim.service]),
             builds_up: Duration::ZERO,
         }))
     }
 
-    pub async fn whole(&self) -> Result<()> {
+    pub async fn check_healthy(&self) -> Result<()> {
         // A standalone server has no peers to report.
         if self.entry.members.len() == 1 {
             return self.stream().await.map(drop);
         }
-        whole(&self.cluster().await?, self.entry.replicas)
+        check_healthy(&self.cluster().await?, self.entry.replicas)
     }
 
     pub async fn read_back(&self, lane: &str) -> Result<Vec<u64>> {
@@ -146,8 +146,8 @@ impl JetStream {
 
     /// Publishes to many other subjects until the stream has nine tenths of what it may hold. Returns how many there are.
     pub async fn fill(&self) -> Result<i64> {
-        let room = self.stream().await?.cached_info().config.max_bytes;
-        let subjects = room / 10 * 9 / LARGE;
+        let capacity = self.stream().await?.cached_info().config.max_bytes;
+        let subjects = capacity / 10 * 9 / LARGE;
         let context = self.clone().open().await?;
         let payload = "x".repeat(usize::try_from(LARGE)?);
         for first in (0..subjects).step_by(100) {
@@ -166,8 +166,8 @@ impl JetStream {
     async fn publish_and_consume(&self) -> Result<()> {
         let mut writer = self.writer(EXERCISE);
         for id in 1..=EXERCISES {
-            let written = writer.write(id).await;
-            written.with_context(|| format!("message {id} is not acknowledged"))?;
+            let write_result = writer.write(id).await;
+            write_result.with_context(|| format!("message {id} is not acknowledged"))?;
         }
         let stream = self.stream().await?;
         let configured = stream.cached_info().config.num_replicas;
@@ -224,13 +224,13 @@ impl JetStream {
         Writer {
             subject: self.entry.subject.clone(),
             lane: self.lane(lane),
-            context: Following::new(self.clone(), &self.trust),
+            context: AdaptiveConnection::new(self.clone(), &self.trust),
         }
     }
 }
 
 impl Writer {
-    pub async fn write(&mut self, id: u64) -> Result<Answer> {
+    pub async fn write(&mut self, id: u64) -> Result<WriteResult> {
         let context = self.context.take().await?;
         // It reconnects by itself, but only in the way in which it began.
         if !self.context.has_choice() {
@@ -245,11 +245,11 @@ impl Writer {
             !ack.duplicate,
             "the server treated message {id} as a duplicate"
         );
-        Ok(Answer::Acknowledged)
+        Ok(WriteResult::Acknowledged)
     }
 }
 
-impl Way for JetStream {
+impl ConnectionMode for JetStream {
     type Link = jetstream::Context;
 
     fn is_tls(&self) -> bool {
@@ -302,7 +302,7 @@ fn parse(lane: &str, payload: &[u8]) -> Option<u64> {
 }
 
 /// Checks that the stream has a leader and all its followers are up to date.
-fn whole(cluster: &ClusterInfo, replicas: usize) -> Result<()> {
+fn check_healthy(cluster: &ClusterInfo, replicas: usize) -> Result<()> {
     ensure!(cluster.leader.is_some(), "the stream has no leader");
     let known = cluster.replicas.len() + 1;
     ensure!(
@@ -325,8 +325,8 @@ mod tests {
         let text = r#"{"name": "lurus-nats", "leader": "nats-2", "replicas": [
             {"name": "nats-1", "current": true, "active": 170000000}, {"name": "nats-3", "current": true, "active": 1}]}"#;
         let cluster = serde_json::from_str(text).unwrap();
-        whole(&cluster, 3).unwrap();
-        let few = whole(&cluster, 4).unwrap_err().to_string();
+        check_healthy(&cluster, 3).unwrap();
+        let few = check_healthy(&cluster, 4).unwrap_err().to_string();
         assert_eq!(few, "3 of 4 replicas are known");
         for (from, to, shortfall) in [
             ("true", "false", "nats-1 is not current"),
@@ -334,7 +334,7 @@ mod tests {
             (r#""leader": "nats-2","#, "", "the stream has no leader"),
         ] {
             let cluster = serde_json::from_str(&text.replace(from, to)).unwrap();
-            let why = whole(&cluster, 3).unwrap_err();
+            let why = check_healthy(&cluster, 3).unwrap_err();
             assert_eq!(why.to_string(), shortfall);
         }
     }

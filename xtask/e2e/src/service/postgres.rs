@@ -19,23 +19,23 @@ use tokio_postgres::{Client, Config, NoTls};
 use tokio_postgres_rustls::MakeRustlsConnect;
 
 use self::endpoints::{named, toward};
-use self::replication::{Cluster, ClusterMember, follower, leader, whole};
-use super::{Alarm, Cause, CheckResult, Hazard, Offer, Victim};
-use crate::compose::{Inside, Project};
+use self::replication::{Cluster, ClusterMember, check_healthy, follower, leader};
+use super::{AlertCase, Cause, CheckResult, FailureMode, LaneSpec, Victim};
+use crate::compose::{ContainerExec, Project};
 use crate::contract::{self, AddressedMember, Clients, LocalAddress};
-use crate::ledger::Answer;
-use crate::tls::{Following, Trust, Way};
+use crate::ledger::WriteResult;
+use crate::tls::{AdaptiveConnection, ClusterCa, ConnectionMode};
 use crate::wait::{self, INTERVAL};
 
 pub struct Postgres {
     pub(super) entry: contract::Postgres,
     pub(super) password: String,
     pub(super) writer: String,
-    pub(super) trust: Trust,
+    pub(super) trust: ClusterCa,
     /// The connection pools of applications.
     pub(super) pool: Vec<AddressedMember>,
     /// The connection strings of applications for the database that the test writes to.
-    pub(super) given: Vec<Config>,
+    pub(super) dsns: Vec<Config>,
     /// The connection strings for other databases.
     pub(super) others: Vec<Config>,
 }
@@ -43,17 +43,17 @@ pub struct Postgres {
 /// A client for one address that leads to the primary. It works like an application.
 pub struct Writer {
     lane: String,
-    answer: Answer,
+    answer: WriteResult,
     reconnects: bool,
-    client: Following<Door>,
+    client: AdaptiveConnection<Endpoint>,
 }
 
 /// One address of a component, with the settings for it.
 #[derive(Clone)]
-struct Door {
+struct Endpoint {
     component: String,
     config: Config,
-    trust: Trust,
+    trust: ClusterCa,
 }
 
 /// The time limit for the connection of a lane. A statement has the time limit of the lane.
@@ -104,7 +104,7 @@ impl Postgres {
                 )
             };
             steps.push((title, leads.ok_or_else(missing)));
-            if let Some((given, member)) = self.given_to(&entry.write) {
+            if let Some((given, member)) = self.dsn_for(&entry.write) {
                 let title = format!(
                     "{component}: a migration with its own DSN keeps its session through {} and creates the table",
                     member.service
@@ -118,8 +118,8 @@ impl Postgres {
         let given = self.pooled().into_iter();
         let how = "reads with the DSN of applications";
         let given = given.map(|(member, config)| (member, how, config));
-        let ways: Vec<_> = direct.chain(given).collect();
-        for (id, (member, how, config)) in (1..).zip(&ways) {
+        let connections: Vec<_> = direct.chain(given).collect();
+        for (id, (member, how, config)) in (1..).zip(&connections) {
             let through = named(member);
             let title = format!("{component}: {role} writes and {how} through {through}");
             steps.push((title, self.write_once(config, id).await));
@@ -132,20 +132,21 @@ impl Postgres {
             let through = named(member);
             let title = format!("{component}: {role} reads from {source} through {through}");
             let what = "the rows are on a replica";
-            let probe = async || self.read_replica(member.address, ways.len()).await;
+            let probe = async || self.read_replica(member.address, connections.len()).await;
             steps.push((title, wait::until(what, REPLICA, INTERVAL, probe).await));
         }
         steps
     }
 
-    pub fn lanes(&self, hazard: Hazard) -> Vec<Offer> {
-        let ways = self.ways().into_iter();
-        ways.map(|(member, config)| self.offer(member, config, hazard, false))
+    pub fn lanes(&self, hazard: FailureMode) -> Vec<LaneSpec> {
+        let connections = self.connections().into_iter();
+        connections
+            .map(|(member, config)| self.offer(member, config, hazard, false))
             .collect()
     }
 
     /// They bypass the pool, whose open connections would hide a server that accepts no new ones.
-    pub fn reconnecting_lanes(&self, hazard: Hazard) -> Vec<Offer> {
+    pub fn reconnecting_lanes(&self, hazard: FailureMode) -> Vec<LaneSpec> {
         let balancers = self.entry.write.iter();
         balancers
             .map(|member| self.offer(member, self.config(member.address), hazard, true))
@@ -156,44 +157,50 @@ impl Postgres {
         &self,
         member: &AddressedMember,
         config: Config,
-        hazard: Hazard,
+        hazard: FailureMode,
         reconnects: bool,
-    ) -> Offer {
+    ) -> LaneSpec {
         let answer = match hazard {
-            Hazard::Killed if !self.entry.synchronous => Answer::Unconfirmed,
-            Hazard::Killed | Hazard::Stopped => Answer::Acknowledged,
+            FailureMode::Killed if !self.entry.synchronous => WriteResult::Unconfirmed,
+            FailureMode::Killed | FailureMode::Stopped => WriteResult::Acknowledged,
         };
         let suffix = if reconnects { RECONNECTING } else { "" };
         let key = format!("{}{suffix}", member.address);
-        let door = Door {
+        let entry_point = Endpoint {
             component: self.entry.component.clone(),
             config,
             trust: self.trust.clone(),
         };
-        Offer {
-            title: format!("{} through {}{suffix}", door.component, named(member)),
-            door: Some(member.address.socket()),
+        LaneSpec {
+            title: format!(
+                "{} through {}{suffix}",
+                entry_point.component,
+                named(member)
+            ),
+            address: Some(member.address.socket()),
             writer: super::Writer::Postgres(Writer {
                 lane: self.lane(&key),
                 answer,
                 reconnects,
-                client: Following::new(door, &self.trust),
+                client: AdaptiveConnection::new(entry_point, &self.trust),
             }),
             key,
         }
     }
 
-    pub async fn leader(&self, inside: &impl Inside) -> Result<Victim> {
+    pub async fn leader(&self, inside: &impl ContainerExec) -> Result<Victim> {
         let cluster = self.cluster(inside).await?;
         let name = leader(&cluster)?;
         let mut members = self.entry.members.iter();
         let member = members.find(|member| member.name() == name);
         let member = member.with_context(|| format!("the contract has no member named {name}"))?;
-        let ways = self.ways().into_iter();
+        let connections = self.connections().into_iter();
         Ok(Victim {
             service: member.service.clone(),
             role: format!("leader of {}", self.entry.component),
-            lanes: ways.map(|(way, _)| way.address.to_string()).collect(),
+            lanes: connections
+                .map(|(way, _)| way.address.to_string())
+                .collect(),
         })
     }
 
@@ -203,11 +210,11 @@ impl Postgres {
         let mut members = self.entry.members.iter();
         let member = members.find(|member| Some(member.name()) == name);
         let role = format!("replica of {}", self.entry.component);
-        Ok(member.map(|member| Victim::unasked(&member.service, role)))
+        Ok(member.map(|member| Victim::unused_member(&member.service, role)))
     }
 
     /// The alert for a replica that stops replaying WAL while clients write to the primary.
-    pub async fn alarm(&self, project: &Project) -> Result<Option<Alarm>> {
+    pub async fn alert_case(&self, project: &Project) -> Result<Option<AlertCase>> {
         let Some(victim) = self.follower(project).await? else {
             return Ok(None);
         };
@@ -216,12 +223,12 @@ impl Postgres {
             let script = format!(r#"kill -{name} "$("$@")""#);
             let shell = ["sh".to_owned(), "-c".to_owned(), script, "sh".to_owned()];
             let sql = self.entry.sql.iter().cloned();
-            let words = shell.into_iter().chain(sql);
-            words.chain([APPLIES.to_owned()]).collect()
+            let args = shell.into_iter().chain(sql);
+            args.chain([APPLIES.to_owned()]).collect()
         };
-        Ok(Some(Alarm {
+        Ok(Some(AlertCase {
             alert: "PostgresReplicationLag",
-            cause: Cause::Said {
+            cause: Cause::Command {
                 service: victim.service,
                 does: "stops replaying WAL",
                 command: signal("STOP"),
@@ -231,15 +238,17 @@ impl Postgres {
         }))
     }
 
-    pub async fn whole(&self, inside: &impl Inside) -> Result<()> {
+    pub async fn check_healthy(&self, inside: &impl ContainerExec) -> Result<()> {
         let members = self.entry.members.iter();
         let names: Vec<_> = members.map(contract::Member::name).collect();
-        whole(&self.cluster(inside).await?, &names, self.entry.synchronous)
+        check_healthy(&self.cluster(inside).await?, &names, self.entry.synchronous)
     }
 
     pub async fn read_back(&self, lane: &str) -> Result<Vec<u64>> {
-        let ways = self.ways();
-        let (_, config) = ways.first().context("the contract has no write address")?;
+        let connections = self.connections();
+        let (_, config) = connections
+            .first()
+            .context("the contract has no write address")?;
         let client = connect(config, &self.trust).await?;
         select(&client, &self.lane(lane)).await
     }
@@ -295,17 +304,17 @@ impl Postgres {
     }
 
     /// The role and the state of every member.
-    async fn cluster(&self, inside: &impl Inside) -> Result<Cluster> {
+    async fn cluster(&self, inside: &impl ContainerExec) -> Result<Cluster> {
         let mut members = self.entry.members.iter();
         if members.any(|member| member.status.is_empty()) {
-            self.asked(inside).await
+            self.member_views(inside).await
         } else {
-            self.told(inside).await
+            self.patroni_view(inside).await
         }
     }
 
     /// Patroni's list of members, from the first member that answers.
-    async fn told(&self, inside: &impl Inside) -> Result<Cluster> {
+    async fn patroni_view(&self, inside: &impl ContainerExec) -> Result<Cluster> {
         let mut problem = None;
         for member in &self.entry.members {
             match inside.exec(&member.service, &member.status).await {
@@ -321,7 +330,7 @@ impl Postgres {
     }
 
     /// The role and the state that each member reports itself.
-    async fn asked(&self, inside: &impl Inside) -> Result<Cluster> {
+    async fn member_views(&self, inside: &impl ContainerExec) -> Result<Cluster> {
         let mut members = Vec::new();
         for member in &self.entry.members {
             let command = [self.entry.sql.as_slice(), &[ROLE.to_owned()]].concat();
@@ -341,7 +350,7 @@ impl Postgres {
 }
 
 impl Writer {
-    pub async fn write(&mut self, id: u64) -> Result<Answer> {
+    pub async fn write(&mut self, id: u64) -> Result<WriteResult> {
         let client = self.client.take().await?;
         let id = i64::try_from(id)?;
         // The client is kept only after an answer: a connection that failed or hung is not used again.
@@ -355,7 +364,7 @@ impl Writer {
     }
 }
 
-impl Way for Door {
+impl ConnectionMode for Endpoint {
     type Link = Client;
 
     fn is_tls(&self) -> bool {
@@ -376,12 +385,12 @@ impl Way for Door {
 }
 
 /// Connects for a check that is made only once, and must not fail because the machine is busy.
-async fn connect(config: &Config, trust: &Trust) -> Result<Client> {
+async fn connect(config: &Config, trust: &ClusterCa) -> Result<Client> {
     connect_within(STATEMENT, config, trust).await
 }
 
 /// Connects. The connection ends with its client, which also gets its error, from the statement that failed.
-async fn connect_within(limit: Duration, config: &Config, trust: &Trust) -> Result<Client> {
+async fn connect_within(limit: Duration, config: &Config, trust: &ClusterCa) -> Result<Client> {
     let connected = tokio::time::timeout(limit, async {
         if config.get_ssl_mode() == SslMode::Disable {
             let (client, connection) = config.connect(NoTls).await?;

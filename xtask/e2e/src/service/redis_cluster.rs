@@ -19,12 +19,12 @@ use redis::cluster_async::ClusterConnection;
 use redis::cluster_routing::{Route, SingleNodeRoutingInfo, SlotAddr};
 use redis::{AsyncConnectionConfig, AsyncTypedCommands as _, ConnectionInfo, Value};
 
-use self::view::{Node, SLOTS, parse_nodes, whole};
-use super::{Alarm, Cause, CheckResult, Offer, Victim};
+use self::view::{Node, SLOTS, check_healthy, parse_nodes};
+use super::{AlertCase, Cause, CheckResult, LaneSpec, Victim};
 use crate::cache::{self, connection_info};
 use crate::contract::{self, AddressedMember, Clients};
-use crate::ledger::Answer;
-use crate::tls::{Following, Trust, Way};
+use crate::ledger::WriteResult;
+use crate::tls::{AdaptiveConnection, ClusterCa, ConnectionMode};
 use crate::wait;
 
 #[derive(Clone)]
@@ -32,12 +32,12 @@ pub struct RedisCluster {
     pub(super) entry: contract::RedisCluster,
     pub(super) password: String,
     pub(super) writer: String,
-    pub(super) trust: Trust,
+    pub(super) trust: ClusterCa,
 }
 
 /// A client that writes to one shard, with its own cluster client.
 pub struct Writer {
-    connection: Following<RedisCluster>,
+    connection: AdaptiveConnection<RedisCluster>,
     writer: String,
     tag: String,
 }
@@ -67,16 +67,16 @@ impl RedisCluster {
         vec![(title, self.set_and_get().await)]
     }
 
-    pub async fn lanes(&self) -> Result<Vec<Offer>> {
+    pub async fn lanes(&self) -> Result<Vec<LaneSpec>> {
         let mut offers = Vec::new();
         for node in self.masters().await? {
             let (first, last) = node.slots[0];
             let tag = tag(first, last)?;
-            offers.push(Offer {
+            offers.push(LaneSpec {
                 title: format!("{} slots {first}-{last}", self.entry.component),
-                door: None,
+                address: None,
                 writer: super::Writer::RedisCluster(Writer {
-                    connection: Following::new(self.clone(), &self.trust),
+                    connection: AdaptiveConnection::new(self.clone(), &self.trust),
                     writer: self.writer.clone(),
                     tag: tag.clone(),
                 }),
@@ -106,16 +106,16 @@ impl RedisCluster {
         let mut members = self.entry.members.iter();
         let member = members.find(|member| !leads(member.address.socket()));
         let role = format!("replica of {}", self.entry.component);
-        Ok(member.map(|member| Victim::unasked(&member.service, role)))
+        Ok(member.map(|member| Victim::unused_member(&member.service, role)))
     }
 
     /// The alert for the loss of a majority of masters. They stop at the same moment, so that no replica can take over. If only
     /// one shard is lost, the cluster still serves the others.
-    pub async fn alarm(&self) -> Result<Option<Alarm>> {
+    pub async fn alert_case(&self) -> Result<Option<AlertCase>> {
         let masters = self.masters_at().await?;
-        let most = masters.iter().take(masters.len() / 2 + 1);
-        let members = most.filter_map(|address| self.member_at(*address));
-        Ok(Some(Alarm {
+        let max = masters.iter().take(masters.len() / 2 + 1);
+        let members = max.filter_map(|address| self.member_at(*address));
+        Ok(Some(AlertCase {
             alert: "RedisClusterDown",
             cause: Cause::Stopped(members.map(|member| member.service.clone()).collect()),
             builds_up: Duration::ZERO,
@@ -137,7 +137,7 @@ impl RedisCluster {
                 && !now.contains(address)
             {
                 let mut node = self.node(member).await?;
-                ask(&mut node, ["CLUSTER", "FAILOVER"]).await?;
+                command(&mut node, ["CLUSTER", "FAILOVER"]).await?;
             }
         }
         let what = "the masters are back at their members";
@@ -150,16 +150,16 @@ impl RedisCluster {
         .await
     }
 
-    pub async fn whole(&self) -> Result<()> {
+    pub async fn check_healthy(&self) -> Result<()> {
         for member in &self.entry.members {
             let name = member.name();
             let node = self.node(member).await;
             let mut node = node.with_context(|| format!("{name} does not answer"))?;
-            let info = ask(&mut node, ["CLUSTER", "INFO"]).await?;
-            let nodes = ask(&mut node, ["CLUSTER", "NODES"]).await?;
-            let replication = ask(&mut node, ["INFO", "replication"]).await?;
+            let info = command(&mut node, ["CLUSTER", "INFO"]).await?;
+            let nodes = command(&mut node, ["CLUSTER", "NODES"]).await?;
+            let replication = command(&mut node, ["INFO", "replication"]).await?;
             let answers = [info.as_str(), &nodes, &replication];
-            whole(answers, self.entry.members.len(), self.entry.replicas)
+            check_healthy(answers, self.entry.members.len(), self.entry.replicas)
                 .with_context(|| format!("as reported by {name}"))?;
         }
         Ok(())
@@ -214,7 +214,7 @@ impl RedisCluster {
         let mut problem = None;
         for member in &self.entry.members {
             let answer = match self.node(member).await {
-                Ok(mut node) => ask(&mut node, ["CLUSTER", "NODES"]).await,
+                Ok(mut node) => command(&mut node, ["CLUSTER", "NODES"]).await,
                 Err(error) => Err(error),
             };
             match answer {
@@ -265,7 +265,7 @@ impl RedisCluster {
     }
 }
 
-impl Way for RedisCluster {
+impl ConnectionMode for RedisCluster {
     type Link = ClusterConnection;
 
     fn is_tls(&self) -> bool {
@@ -287,7 +287,7 @@ impl Way for RedisCluster {
 }
 
 impl Writer {
-    pub async fn write(&mut self, id: u64) -> Result<Answer> {
+    pub async fn write(&mut self, id: u64) -> Result<WriteResult> {
         // The connection is kept only after an answer. Otherwise the client would keep sending requests to a node that is gone
         // without closing its connections.
         let mut connection = self.connection.take().await?;
@@ -300,8 +300,8 @@ impl Writer {
             .await?;
         self.connection.keep(connection);
         match values.as_slice() {
-            [Value::Okay, Value::Int(0)] => Ok(Answer::Unconfirmed),
-            [Value::Okay, Value::Int(1..)] => Ok(Answer::Acknowledged),
+            [Value::Okay, Value::Int(0)] => Ok(WriteResult::Unconfirmed),
+            [Value::Okay, Value::Int(1..)] => Ok(WriteResult::Acknowledged),
             other => bail!("SET and WAIT were answered {other:?}"),
         }
     }
@@ -322,9 +322,9 @@ fn tag(first: u16, last: u16) -> Result<String> {
         .with_context(|| format!("no hash tag was found for slots {first} to {last}"))
 }
 
-async fn ask(node: &mut MultiplexedConnection, words: [&str; 2]) -> Result<String> {
+async fn command(node: &mut MultiplexedConnection, args: [&str; 2]) -> Result<String> {
     let mut command = redis::Cmd::new();
-    for word in words {
+    for word in args {
         command.arg(word);
     }
     Ok(command.query_async(node).await?)

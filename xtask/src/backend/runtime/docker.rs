@@ -1,6 +1,6 @@
 //! What `hosts` and `local` share: the waits for containers.
 
-use lurus_spec::plan::{Act, Kind, Member, Plan, Text, Workload};
+use lurus_spec::plan::{Kind, Member, MemberAction, Plan, Text, Workload};
 use lurus_spec::targets::Target;
 use lurus_spec::targets::compose::{Container, ServiceKind};
 use lurus_spec::targets::hosts::{Hosts, quoted};
@@ -8,7 +8,7 @@ use lurus_spec::targets::hosts::{Hosts, quoted};
 use super::FIRST_UPTIME;
 use super::UPTIME;
 use super::is_unchecked;
-use super::start_limit;
+use super::start_timeout;
 use crate::step::{Reason, Restart};
 
 /// A member may be ready as either kind: a task may still run, because it waits for members that start later.
@@ -24,12 +24,12 @@ pub(super) fn with_container<'a, 'p>(
 
 /// A command that recreates containers, tried twice. An interruption may have left both the old container and the new one: the first try
 /// then removes one of them, and fails because of its name.
-pub(super) fn twice(up: &str) -> String {
+pub(super) fn with_retry(up: &str) -> String {
     format!("{{ {up} || {up}; }}")
 }
 
 /// As what a member must be ready to be done with its restart.
-pub(super) fn goal(one: &Restart<'_>) -> &'static [ServiceKind] {
+pub(super) fn ready_kinds(one: &Restart<'_>) -> &'static [ServiceKind] {
     match (one.reason, &one.workload.kind) {
         (Reason::Changed | Reason::Forced | Reason::Replacement, _) => ANY,
         (_, Kind::Service) => &[ServiceKind::Server],
@@ -40,7 +40,7 @@ pub(super) fn goal(one: &Restart<'_>) -> &'static [ServiceKind] {
 
 /// The line that waits until members of one host are ready as one of these kinds; `None` without members. An empty host is this
 /// machine.
-pub(crate) fn ready(
+pub(crate) fn wait_ready(
     plan: &Plan,
     host: &str,
     members: &[&str],
@@ -52,15 +52,15 @@ pub(crate) fn ready(
 }
 
 /// The line that waits until a member on a host passes its readiness check; `None` if it has none.
-pub(crate) fn serves(
+pub(crate) fn wait_serving(
     plan: &Plan,
     workload: &Workload,
     member: &Member,
     seconds: Option<u64>,
 ) -> Option<String> {
     let [what, asks] = Hosts::gate(workload, member)?;
-    let seconds = start_limit(workload, seconds);
-    Some(passes(
+    let seconds = start_timeout(workload, seconds);
+    Some(wait_for_check(
         plan,
         member.host.as_str(),
         member,
@@ -77,19 +77,19 @@ pub(crate) fn set_up(
     (workload, member): (&Workload, &Member),
     seconds: Option<u64>,
 ) -> Option<String> {
-    let words = Some(workload.container.setup()).filter(|words| !words.is_empty())?;
+    let args = Some(workload.container.setup()).filter(|args| !args.is_empty())?;
     let command = target.command(
         plan,
         member,
-        &Act::Run(words.iter().map(Text::tokens).collect()),
+        &MemberAction::Run(args.iter().map(Text::tokens).collect()),
     )?;
-    let seconds = start_limit(workload, seconds);
-    let line = passes(plan, host, member, seconds, ["get set up", &command]);
+    let seconds = start_timeout(workload, seconds);
+    let line = wait_for_check(plan, host, member, seconds, ["get set up", &command]);
     Some(format!("patiently {line}"))
 }
 
 /// The line that repeats a check of a member until it succeeds. `what` says in words what the command `asks`.
-pub(super) fn passes(
+pub(super) fn wait_for_check(
     plan: &Plan,
     host: &str,
     member: &Member,
@@ -102,7 +102,7 @@ pub(super) fn passes(
 }
 
 /// The line that notices a release which crashes at once, in an instance that has no check at all.
-pub(super) fn stays_up(
+pub(super) fn watch_release_uptime(
     plan: &Plan,
     host: &str,
     one: &Restart<'_>,
@@ -112,7 +112,7 @@ pub(super) fn stays_up(
 }
 
 /// The same for an instance on a host that has no former version to return to, or that an earlier run has started.
-pub(crate) fn keeps_up(
+pub(crate) fn watch_uptime(
     plan: &Plan,
     workload: &Workload,
     member: &Member,
@@ -137,7 +137,7 @@ fn runs_for(
     uptime: u64,
 ) -> Option<String> {
     let is_instance = workload.connections.is_some() && workload.kind == Kind::Service;
-    let [limit, uptime] = [start_limit(workload, seconds), uptime].map(|time| time.to_string());
+    let [limit, uptime] = [start_timeout(workload, seconds), uptime].map(|time| time.to_string());
     let project = plan.identity().project();
     (is_instance && is_unchecked(workload)).then(|| {
         quoted(&[

@@ -3,25 +3,26 @@
 use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
 
-use lurus_spec::plan::{Act, Plan};
+use lurus_spec::plan::{MemberAction, Plan};
 use lurus_spec::targets::Target;
 use lurus_spec::targets::compose::FILL_SECRETS;
 use lurus_spec::targets::hosts::{Hosts, quoted};
 
 use super::docker::{
-    goal, keeps_up, passes, ready, serves, set_up, stays_up, twice, with_container,
+    ready_kinds, set_up, wait_for_check, wait_ready, wait_serving, watch_release_uptime,
+    watch_uptime, with_container, with_retry,
 };
-use super::{PATIENCE, Runtime, start_limit};
+use super::{READINESS_TIMEOUT, Runtime, start_timeout};
 use super::{Readiness, Unready};
 use crate::step::{Reason, Restart};
 use crate::system::remote::Root;
 
-pub(crate) struct OnHosts<'p> {
+pub(crate) struct HostsRuntime<'p> {
     plan: &'p Plan,
     /// How many seconds an instance may take to pass its readiness check.
-    patience: Option<u64>,
+    timeout: Option<u64>,
     /// The hosts that are left out because they are down.
-    without: Vec<String>,
+    down_hosts: Vec<String>,
     /// The hosts for which a line installs the files of this rollout.
     installed: Mutex<BTreeSet<String>>,
     /// The instances that run without serving.
@@ -30,13 +31,13 @@ pub(crate) struct OnHosts<'p> {
     pub(crate) temporary_login: Option<String>,
 }
 
-impl<'p> OnHosts<'p> {
-    pub(crate) fn new(plan: &'p Plan, patience: Option<u64>) -> Self {
+impl<'p> HostsRuntime<'p> {
+    pub(crate) fn new(plan: &'p Plan, timeout: Option<u64>) -> Self {
         let installed = Mutex::default();
         Self {
             plan,
-            patience,
-            without: Vec::new(),
+            timeout,
+            down_hosts: Vec::new(),
             installed,
             unready: Unready::new(),
             temporary_login: None,
@@ -45,8 +46,8 @@ impl<'p> OnHosts<'p> {
 
     /// The same, while these hosts are down.
     pub(crate) fn without(self, hosts: &[String]) -> Self {
-        let without = hosts.to_vec();
-        Self { without, ..self }
+        let down_hosts = hosts.to_vec();
+        Self { down_hosts, ..self }
     }
 
     /// Whether a line so far installs the files of this rollout on a host.
@@ -68,7 +69,7 @@ impl<'p> OnHosts<'p> {
     }
 }
 
-impl Runtime for OnHosts<'_> {
+impl Runtime for HostsRuntime<'_> {
     fn plan(&self) -> &Plan {
         self.plan
     }
@@ -84,12 +85,12 @@ impl Runtime for OnHosts<'_> {
             }
             // The whole folder could have other changes, or lack the certificates that are on the host.
             Reason::Secrets => {
-                let mut own = self
+                let mut members = self
                     .plan
                     .members()
                     .filter(|(_, member)| member.host.as_str() == host);
-                let mut lines = vec![Hosts::put(self.plan, host, ".env")];
-                if own.any(|(workload, _)| !workload.file_secrets.is_empty()) {
+                let mut lines = vec![Hosts::upload(self.plan, host, ".env")];
+                if members.any(|(workload, _)| !workload.file_secrets.is_empty()) {
                     let script = format!("{}/{FILL_SECRETS}", Hosts::folder(self.plan));
                     lines.push(Root(host).run(&["sh", &script]));
                 }
@@ -115,16 +116,17 @@ impl Runtime for OnHosts<'_> {
                 Reason::Replacement => vec![Hosts::exchange(plan, host, &names)],
                 Reason::Secrets if let Some(login) = &self.temporary_login => {
                     let script = format!("{}/rollout.sh", Hosts::folder(plan));
-                    let words = ["sh", &script, "log-in-as"]
+                    let args = ["sh", &script, "log-in-as"]
                         .into_iter()
                         .chain(login.split(' '))
                         .chain(names.split(' '));
-                    vec![twice(&Root(host).run(&Vec::from_iter(words)))]
+                    vec![with_retry(&Root(host).run(&Vec::from_iter(args)))]
                 }
-                Reason::Secrets => vec![twice(&Hosts::up(plan, host, &names))],
+                Reason::Secrets => vec![with_retry(&Hosts::up(plan, host, &names))],
                 Reason::Requested | Reason::Certificates | Reason::ExpiredCertificates => {
-                    let restart =
-                        |one: &&Restart<'_>| Hosts.command(plan, one.member, &Act::Restart);
+                    let restart = |one: &&Restart<'_>| {
+                        Hosts.command(plan, one.member, &MemberAction::Restart)
+                    };
                     alike.iter().filter_map(restart).collect()
                 }
             }
@@ -132,18 +134,18 @@ impl Runtime for OnHosts<'_> {
         lines.collect()
     }
 
-    fn together(
+    fn batch_calls(
         &self,
         released: &Restart<'_>,
         changes: Vec<String>,
         waits: Vec<String>,
     ) -> Vec<String> {
-        let seconds = start_limit(released.workload, self.patience).to_string();
-        let mut words = vec!["on_host", released.host(), &seconds];
-        words.extend(changes.iter().map(String::as_str));
-        words.push("--");
-        words.extend(waits.iter().map(String::as_str));
-        vec![quoted(&words)]
+        let seconds = start_timeout(released.workload, self.timeout).to_string();
+        let mut args = vec!["on_host", released.host(), &seconds];
+        args.extend(changes.iter().map(String::as_str));
+        args.push("--");
+        args.extend(waits.iter().map(String::as_str));
+        vec![quoted(&args)]
     }
 
     fn revert(&self, one: &Restart<'_>) -> Vec<String> {
@@ -151,10 +153,13 @@ impl Runtime for OnHosts<'_> {
         let revert = Hosts::roll(plan, host, &format!("revert {}", one.name()));
         // The new check may be what is wrong with the release. COMPAT(0.2.0): the former files may have none.
         let check = Hosts::gate(one.workload, one.member).map(|[_, new]| {
-            let either = format!("{} || {new}", Hosts::passes_former_check(plan, one.member));
+            let either = format!(
+                "{} || {new}",
+                Hosts::passes_previous_check(plan, one.member)
+            );
             // A short limit is meant for the new version. Giving up on the former one would leave the instance drained.
-            let seconds = start_limit(one.workload, self.patience).max(PATIENCE);
-            passes(plan, host, one.member, seconds, ["become ready", &either])
+            let seconds = start_timeout(one.workload, self.timeout).max(READINESS_TIMEOUT);
+            wait_for_check(plan, host, one.member, seconds, ["become ready", &either])
         });
         std::iter::once(revert).chain(check).collect()
     }
@@ -163,8 +168,8 @@ impl Runtime for OnHosts<'_> {
         Some(one.host())
     }
 
-    fn patience(&self) -> Option<u64> {
-        self.patience
+    fn timeout(&self) -> Option<u64> {
+        self.timeout
     }
 
     fn readiness(&self, member: &str) -> Readiness {
@@ -173,37 +178,48 @@ impl Runtime for OnHosts<'_> {
     }
 
     fn down_hosts(&self) -> &[String] {
-        &self.without
+        &self.down_hosts
     }
 
     fn wait(&self, members: &[Restart<'_>]) -> Vec<String> {
         let plan = self.plan;
-        let own: Vec<&Restart<'_>> = with_container(members).collect();
-        let is_new = own.iter().all(|one| !one.is_running);
-        let has_data = own.iter().any(|one| !one.workload.volumes.is_empty());
+        let item: Vec<&Restart<'_>> = with_container(members).collect();
+        let is_new = item.iter().all(|one| !one.is_running);
+        let has_data = item.iter().any(|one| !one.workload.volumes.is_empty());
         let (mut lines, mut slow) = (Vec::new(), Vec::new());
-        for one in own {
-            lines.extend(serves(plan, one.workload, one.member, self.patience));
+        for one in item {
+            lines.extend(wait_serving(plan, one.workload, one.member, self.timeout));
             let instance = (one.workload, one.member);
-            lines.extend(set_up(&Hosts, plan, one.host(), instance, self.patience));
-            lines.extend(stays_up(plan, one.host(), one, self.patience));
+            lines.extend(set_up(&Hosts, plan, one.host(), instance, self.timeout));
+            lines.extend(watch_release_uptime(plan, one.host(), one, self.timeout));
             if !one.is_running && one.reason == Reason::Changed {
-                lines.extend(keeps_up(plan, one.workload, one.member, self.patience));
+                lines.extend(watch_uptime(plan, one.workload, one.member, self.timeout));
             }
             // Docker runs a health check only every few seconds. Clients need that time to find a member without data again, but
             // those of a store are safe by its own check.
             let health = one.workload.health.as_ref().filter(|_| is_new || has_data);
-            let asks = health.and_then(|health| Hosts.asks(plan, one.member, &health.command));
-            match asks.zip(ready(plan, one.host(), &[one.name()], goal(one))) {
+            let asks =
+                health.and_then(|health| Hosts.query_command(plan, one.member, &health.command));
+            match asks.zip(wait_ready(
+                plan,
+                one.host(),
+                &[one.name()],
+                ready_kinds(one),
+            )) {
                 Some((asks, ready)) => {
                     lines.push(format!("{} || {ready}", quoted(&["soon", &asks])))
                 }
                 None => slow.push(one),
             }
         }
-        for alike in slow.chunk_by(|one, next| goal(one) == goal(next)) {
+        for alike in slow.chunk_by(|one, next| ready_kinds(one) == ready_kinds(next)) {
             let names: Vec<&str> = alike.iter().map(|one| one.name()).collect();
-            lines.extend(ready(plan, alike[0].host(), &names, goal(alike[0])));
+            lines.extend(wait_ready(
+                plan,
+                alike[0].host(),
+                &names,
+                ready_kinds(alike[0]),
+            ));
         }
         lines
     }

@@ -1,6 +1,6 @@
 //! Kubernetes, by `kubectl`.
 
-use lurus_spec::plan::{Act, Kind, Plan};
+use lurus_spec::plan::{Kind, MemberAction, Plan};
 use lurus_spec::targets::Target;
 use lurus_spec::targets::hosts::quoted;
 use lurus_spec::targets::k3s::K3s;
@@ -9,17 +9,17 @@ use lurus_spec::targets::k3s::is_deployment;
 use super::Runtime;
 use crate::step::{Reason, Restart};
 
-pub(crate) struct OnK3s<'p> {
+pub(crate) struct K3sRuntime<'p> {
     plan: &'p Plan,
 }
 
-impl<'p> OnK3s<'p> {
+impl<'p> K3sRuntime<'p> {
     pub(crate) fn new(plan: &'p Plan) -> Self {
         Self { plan }
     }
 }
 
-impl Runtime for OnK3s<'_> {
+impl Runtime for K3sRuntime<'_> {
     fn plan(&self) -> &Plan {
         self.plan
     }
@@ -54,7 +54,7 @@ impl Runtime for OnK3s<'_> {
                     ]))
                 }
                 (_, Kind::Service) => {
-                    let restart = K3s.command(plan, one.member, &Act::Restart)?;
+                    let restart = K3s.command(plan, one.member, &MemberAction::Restart)?;
                     Some(format!("set -e\n{restart}"))
                 }
             });

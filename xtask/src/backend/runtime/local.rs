@@ -1,22 +1,25 @@
 //! Docker on this machine.
 
-use lurus_spec::plan::{Act, Member, Plan, Workload};
+use lurus_spec::plan::{Member, MemberAction, Plan, Workload};
 use lurus_spec::targets::Target;
 use lurus_spec::targets::hosts::quoted;
 use lurus_spec::targets::local::Local;
 
-use super::docker::{goal, passes, ready, set_up, stays_up, twice, with_container};
-use super::{Runtime, start_limit};
+use super::docker::{
+    ready_kinds, set_up, wait_for_check, wait_ready, watch_release_uptime, with_container,
+    with_retry,
+};
+use super::{Runtime, start_timeout};
 use crate::backend::drain;
 use crate::step::{Reason, Restart};
 
-pub(crate) struct OnLocal<'p> {
+pub(crate) struct LocalRuntime<'p> {
     plan: &'p Plan,
     /// The compose file that includes every stack.
     file: String,
 }
 
-impl<'p> OnLocal<'p> {
+impl<'p> LocalRuntime<'p> {
     /// For a shell in the root of the repository.
     pub(crate) fn new(plan: &'p Plan) -> Self {
         let file = Local::file(plan);
@@ -38,11 +41,11 @@ impl<'p> OnLocal<'p> {
     ) -> Option<String> {
         let mut askers = self.plan.workloads.iter();
         let asks = askers.find_map(|asker| {
-            let words = asker.serving.get(&member.name)?;
-            Local.asks(self.plan, asker.members.first()?, words)
+            let args = asker.serving.get(&member.name)?;
+            Local.query_command(self.plan, asker.members.first()?, args)
         })?;
-        let seconds = start_limit(workload, timeout);
-        Some(passes(
+        let seconds = start_timeout(workload, timeout);
+        Some(wait_for_check(
             self.plan,
             "",
             member,
@@ -52,7 +55,7 @@ impl<'p> OnLocal<'p> {
     }
 }
 
-impl Runtime for OnLocal<'_> {
+impl Runtime for LocalRuntime<'_> {
     fn plan(&self) -> &Plan {
         self.plan
     }
@@ -87,10 +90,10 @@ impl Runtime for OnLocal<'_> {
             let up = quoted(&up);
             match one.reason {
                 Reason::Changed | Reason::Forced | Reason::Replacement | Reason::Secrets => {
-                    Some(twice(&up))
+                    Some(with_retry(&up))
                 }
                 Reason::Requested | Reason::Certificates | Reason::ExpiredCertificates => {
-                    Local.command(self.plan, one.member, &Act::Restart)
+                    Local.command(self.plan, one.member, &MemberAction::Restart)
                 }
             }
         });
@@ -104,12 +107,12 @@ impl Runtime for OnLocal<'_> {
             let check = drain::check(&Local, plan, one.member);
             let is_awaited = one.is_running || one.reason == Reason::Requested;
             let check = check.filter(|_| is_awaited && one.workload.health.is_none());
-            let seconds = start_limit(one.workload, None);
+            let seconds = start_timeout(one.workload, None);
             let what = "pass its readiness check";
             [
-                check.map(|asks| passes(plan, "", one.member, seconds, [what, &asks])),
-                stays_up(plan, "", one, None),
-                ready(plan, "", &[one.name()], goal(one)),
+                check.map(|asks| wait_for_check(plan, "", one.member, seconds, [what, &asks])),
+                watch_release_uptime(plan, "", one, None),
+                wait_ready(plan, "", &[one.name()], ready_kinds(one)),
                 set_up(&Local, plan, "", (one.workload, one.member), None),
             ]
         });

@@ -48,10 +48,10 @@ fn one_call_changes_polls_and_brings_back_the_restart_count() {
         &quoted(&["serves", "600", "shop", "a", "web-1", "answer", polls]),
         "note_restarts shop a web-1",
     ]);
-    let (status, did, said) = run(WORKS, &format!("{line} && cat restarts.shop.web-1 >>did"));
+    let (status, did, output) = run(WORKS, &format!("{line} && cat restarts.shop.web-1 >>did"));
     let expected = format!("call, {hostile}, poll, poll, 7");
-    assert_eq!((status, did), (0, expected), "{said}");
-    assert!(said.contains("for web-1 to answer"), "{said}");
+    assert_eq!((status, did), (0, expected), "{output}");
+    assert!(output.contains("for web-1 to answer"), "{output}");
 }
 
 #[test]
@@ -89,7 +89,7 @@ fn a_host_begins_no_further_change_once_the_caller_has_gone() {
 fn an_instance_is_watched_on_its_host() {
     for (noted, expected) in [(7, 0), (6, 1)] {
         let line = format!("save_restarts shop.web-1 {noted}; keeps_running shop a web-1 1");
-        let (status, did, said) = run(r#"sed 's/sleep 3/sleep 0.2/' | "$@""#, &line);
-        assert_eq!((status, &*did), (expected, "call"), "{said}");
+        let (status, did, output) = run(r#"sed 's/sleep 3/sleep 0.2/' | "$@""#, &line);
+        assert_eq!((status, &*did), (expected, "call"), "{output}");
     }
 }

@@ -11,7 +11,7 @@ use lurus_spec::file_tree::digest;
 use lurus_spec::settings::Record;
 use walkdir::WalkDir;
 
-use super::term::{Edit, Term};
+use super::term::{DangerKey, Edit};
 use super::undeployed::{MARK, marked, was_removed};
 use super::{Allowed, Danger};
 use crate::repo::commit::Commit;
@@ -24,7 +24,7 @@ const HEADER: &str =
 /// One file.
 #[derive(Debug, Default)]
 struct Consent {
-    terms: BTreeSet<Term>,
+    terms: BTreeSet<DangerKey>,
     /// The edits that led to its effects. Reverting them withdraws it.
     causes: Vec<Edit>,
     reason: Option<String>,
@@ -67,9 +67,9 @@ impl Consent {
         let is_reverted =
             !self.causes.is_empty() && self.causes.iter().all(|edit| edit.is_reverted(record));
         self.terms.iter().all(|term| match term {
-            Term::Setting(edit) => edit.is_obsolete(record),
-            Term::Effect(_) => is_reverted,
-            Term::Abandoned => compiled.name.as_str() == compiled.known_as(),
+            DangerKey::Setting(edit) => edit.is_obsolete(record),
+            DangerKey::Effect(_) => is_reverted,
+            DangerKey::Abandoned => compiled.name.as_str() == compiled.known_as(),
         })
     }
 }
@@ -135,13 +135,13 @@ impl Consents {
     }
 
     /// The hosts on which a cluster was allowed to leave a volume behind, each with that volume.
-    pub(crate) fn left_volumes<'c>(
+    pub(crate) fn abandoned_volumes<'c>(
         &'c self,
         cluster: &'c str,
     ) -> impl Iterator<Item = (&'c str, &'c str)> {
         let terms = self.of(cluster).flat_map(|(_, consent)| &consent.terms);
         terms.filter_map(|term| {
-            let Term::Effect(text) = term else {
+            let DangerKey::Effect(text) = term else {
                 return None;
             };
             let text = text.strip_circumfix("hosts/", " any more")?;
@@ -154,8 +154,8 @@ impl Consents {
         let own = Vec::from_iter(self.of(cluster).map(|(_, consent)| consent));
         for danger in dangers {
             let used = danger.terms.iter().map(|term| match term {
-                Term::Setting(edit) => chain(&own, edit, record),
-                Term::Effect(_) | Term::Abandoned => {
+                DangerKey::Setting(edit) => chain(&own, edit, record),
+                DangerKey::Effect(_) | DangerKey::Abandoned => {
                     let found = own.iter().find(|consent| consent.terms.contains(term));
                     found.map(|consent| vec![*consent])
                 }
@@ -172,7 +172,7 @@ impl Consents {
     }
 
     /// What the files allow beyond these dangers, each after its folder and with its reason.
-    pub(crate) fn beyond(&self, dangers: &[Danger]) -> Vec<String> {
+    pub(crate) fn unused(&self, dangers: &[Danger]) -> Vec<String> {
         let allowed = dangers.iter().filter(|danger| danger.allowed.is_some());
         let used = BTreeSet::from_iter(allowed.flat_map(|danger| {
             danger
@@ -198,23 +198,23 @@ impl Consents {
 
     /// The files whose changes the description has undone.
     pub(crate) fn obsolete(&self, compiled: &Compiled) -> Vec<Utf8PathBuf> {
-        let own = self.of(compiled.known_as());
-        let obsolete = own.filter(|(_, consent)| consent.is_obsolete(compiled));
+        let consents = self.of(compiled.known_as());
+        let obsolete = consents.filter(|(_, consent)| consent.is_obsolete(compiled));
         obsolete.map(|(path, _)| path.clone()).collect()
     }
 
     /// Writes a file for each setting, and one for all other terms. Returns their paths.
     pub(crate) fn write(
         folder: &Utf8Path,
-        terms: &BTreeSet<Term>,
+        terms: &BTreeSet<DangerKey>,
         causes: &[Edit],
         reason: Option<&str>,
     ) -> Result<Vec<Utf8PathBuf>, Failure> {
         let mut files: BTreeMap<Option<&Edit>, Consent> = BTreeMap::new();
         for term in terms {
             let edit = match term {
-                Term::Setting(edit) => Some(edit),
-                Term::Effect(_) | Term::Abandoned => None,
+                DangerKey::Setting(edit) => Some(edit),
+                DangerKey::Effect(_) | DangerKey::Abandoned => None,
             };
             files.entry(edit).or_default().terms.insert(term.clone());
         }
@@ -251,7 +251,7 @@ fn chain<'c>(all: &[&'c Consent], wanted: &Edit, record: &Record) -> Option<Vec<
     let mut unused = Vec::new();
     for &consent in all {
         for term in &consent.terms {
-            if let Term::Setting(edit) = term
+            if let DangerKey::Setting(edit) = term
                 && (&edit.subject, &edit.option) == (&wanted.subject, &wanted.option)
             {
                 unused.push((edit, consent));

@@ -9,12 +9,12 @@ use lurus_spec::product::rules::dangers::is_fixed_key;
 use lurus_spec::targets::hosts::Hosts;
 use lurus_spec::targets::k3s::K3s;
 
-use super::{Danger, Obstacle, Term};
+use super::{Danger, DangerKey, Obstacle};
 use crate::changes::cause::{components, owners};
 use crate::changes::effect::{ProjectFiles, Severity};
 use crate::changes::key_costs::costs;
 use crate::changes::objects::Objects;
-use crate::changes::resized::Earlier;
+use crate::changes::resized::PreviousSettings;
 use crate::changes::{Compose, by_place, compose_at, lines_at, relocated};
 use crate::repo::sync::FileDiff;
 
@@ -32,7 +32,7 @@ impl Effects {
         compiled: Option<&Compiled>,
         compose: &BTreeMap<TreePath, Compose>,
         diffs: &[&FileDiff],
-        earlier: &Earlier<'_>,
+        earlier: &PreviousSettings<'_>,
     ) -> Self {
         let mut found = Self::default();
         let components = compiled.map(components);
@@ -119,7 +119,7 @@ pub(crate) fn of_step(compiled: &Compiled, place: &str, step: &str) -> Danger {
         advice: (volume.is_some() && target == K3s.name()).then(|| advice.to_owned()),
         obstacle,
         allowed: None,
-        terms: terms.map(Term::Effect).collect(),
+        terms: terms.map(DangerKey::Effect).collect(),
     }
 }
 

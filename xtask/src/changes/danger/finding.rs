@@ -12,14 +12,14 @@ use super::{Danger, Obstacle, allow, is_danger};
 use crate::changes::renamed::Renamed;
 
 /// The maximum number of steps that are listed for a cluster; `diff` lists all of them.
-const MOST: usize = 8;
+const MAX_STEPS: usize = 8;
 /// The maximum for a cluster whose steps are all alike.
-const FEW: usize = 3;
+const MAX_SIMILAR_STEPS: usize = 3;
 
 /// The finding for a cluster that is no longer described.
 pub(super) fn removed(cluster: &str, found: &Effects) -> Diagnostic {
     let title = format!("cluster {cluster} is no longer described; its data would be left behind");
-    found.told(Diagnostic::error(None, title), FEW, "").help(format!(
+    found.add_steps(Diagnostic::error(None, title), MAX_SIMILAR_STEPS, "").help(format!(
         "add it to `clusters()` again; or, if it never ran or is no longer needed, run `{}`: this deletes its files, but running containers keep running until you stop them",
         allow([cluster])
     ))
@@ -37,7 +37,7 @@ pub(super) fn started_empty(
     if let Some(named) = named {
         finding = finding.primary(named.clone(), format!("previously {from}"));
     }
-    found.told(finding, FEW, "").help(format!(
+    found.add_steps(finding, MAX_SIMILAR_STEPS, "").help(format!(
         "to keep its data, keep the name that its machines use: `Cluster::new(\"{to}\", …).formerly(\"{known_as}\")`; or, if {to} is a different cluster and {from} is no longer needed, run `{}`",
         allow([from.as_str()])
     ))
@@ -69,10 +69,10 @@ pub(super) fn changed_default(cluster: &str, change: &Change) -> Option<Diagnost
 
 impl Effects {
     /// Adds the first steps to a finding. `only` is added to the `diff` command that shows the rest.
-    fn told(&self, finding: Diagnostic, most: usize, only: &str) -> Diagnostic {
-        let steps = self.steps.iter().take(most);
+    fn add_steps(&self, finding: Diagnostic, max: usize, only: &str) -> Diagnostic {
+        let steps = self.steps.iter().take(max);
         let steps = steps.map(|(place, step)| format!("{place}: {step}"));
-        let more = self.steps.len().saturating_sub(most);
+        let more = self.steps.len().saturating_sub(max);
         let more =
             (more > 0).then(|| format!("and {more} more: `cargo xtask diff{only} --summary`"));
         steps.chain(more).fold(finding, Diagnostic::note)
@@ -109,7 +109,7 @@ pub(super) fn endangered(
             advice.filter(|advice| obstacles.iter().all(|own| own.steps() != advice.as_str()));
         finding = advice.cloned().fold(finding, Diagnostic::note);
     }
-    let finding = found.told(finding, MOST, &format!(" {cluster}"));
+    let finding = found.add_steps(finding, MAX_STEPS, &format!(" {cluster}"));
     // One target's obstacle must not read as the whole cluster's.
     let on_targets = |is_meant: &dyn Fn(&Obstacle) -> bool| {
         let meant = dangers
@@ -177,11 +177,11 @@ fn undo(causes: &[&Change]) -> String {
 fn in_order(change: &Change) -> Option<String> {
     let lists = change.before.as_ref().zip(change.after.as_ref());
     let (before, after) = lists.filter(|_| change.option == "on")?;
-    counted(before, after)
+    reordered_hosts(before, after)
 }
 
 /// The same for two lists of hosts.
-fn counted(before: &str, after: &str) -> Option<String> {
+fn reordered_hosts(before: &str, after: &str) -> Option<String> {
     let [before, after] = [before, after].map(|hosts| hosts.split(", ").collect::<Vec<_>>());
     let mut places = after.iter().enumerate();
     let is_moved = places.any(|(now, host)| {
@@ -211,7 +211,7 @@ mod tests {
             // The data of the one is not on the other, whatever the order is.
             ("a", "b", None),
         ] {
-            let found = counted(before, after);
+            let found = reordered_hosts(before, after);
             assert_eq!(found.as_deref(), instead, "{before} → {after}");
         }
     }

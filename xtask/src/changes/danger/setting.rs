@@ -5,14 +5,14 @@ use lurus_spec::literal::{Duration, Image, Size};
 use lurus_spec::model::{OptionCost, Upgrade, VersionStep};
 use lurus_spec::plan::{Plan, Workload};
 use lurus_spec::product::rules::dangers::manual_steps;
-use lurus_spec::settings::hypothetical::supposed_changes;
+use lurus_spec::settings::hypothetical::hypothetical_changes;
 use lurus_spec::settings::images::is_unreadable;
 use lurus_spec::settings::resized::recorded;
 use lurus_spec::settings::{Change, Record, Subject};
 use lurus_spec::targets::Target as _;
 use lurus_spec::targets::k3s::K3s;
 
-use super::{Danger, Edit, Kind, Obstacle, Term};
+use super::{Danger, DangerKey, Edit, Kind, Obstacle};
 
 /// The dangers among these changes.
 pub(crate) fn of_settings(compiled: &Compiled, changes: &[Change]) -> Vec<Danger> {
@@ -33,7 +33,7 @@ pub(crate) fn of_settings(compiled: &Compiled, changes: &[Change]) -> Vec<Danger
             advice: change.instead.clone().filter(|_| obstacle.is_none()),
             obstacle,
             allowed: None,
-            terms: vec![Term::Setting(edit)],
+            terms: vec![DangerKey::Setting(edit)],
         }
     });
     dangers.collect()
@@ -52,11 +52,11 @@ pub(crate) fn of_image(
         if !group.volumes.is_empty()
             && name(&pin.image) == name(&group.image)
             && record
-                .too_far(pin.name.as_str(), running, &described)
+                .forbidden_upgrade(pin.name.as_str(), running, &described)
                 .is_some()
         {
             let subject = Subject::Image(pin.name.to_string());
-            changes.extend(supposed_changes(
+            changes.extend(hypothetical_changes(
                 record,
                 &subject,
                 "",
@@ -80,14 +80,14 @@ fn obstacle(record: &Record, edit: &Edit) -> Option<Obstacle> {
         after,
     } = edit;
     if let Subject::Image(name) = subject {
-        let upgrade = record.too_far(name, before, after)?;
+        let upgrade = record.forbidden_upgrade(name, before, after)?;
         let forwards = Upgrade {
             step: VersionStep::NeverBack,
             ..*upgrade
         };
         // Stores have ways to take back a supported upgrade, and only the operator knows whether one was followed.
         let is_way_back = forwards.refuses(before, after)
-            && record.too_far(name, after, before).is_none()
+            && record.forbidden_upgrade(name, after, before).is_none()
             && !K3s.upgrades().contains(upgrade);
         return Some(match is_way_back {
             true => Obstacle::Manual(upgrade.instead.to_owned()),
@@ -106,11 +106,13 @@ fn obstacle(record: &Record, edit: &Edit) -> Option<Obstacle> {
 /// Whether the manual says that changing this setting endangers data, unless this change only gives the data more room.
 pub(crate) fn is_danger(change: &Change) -> bool {
     // A setting without a default has no data before it is set.
-    change.cost == Some(OptionCost::DataDanger) && change.before.is_some() && !gives_room(change)
+    change.cost == Some(OptionCost::DataDanger)
+        && change.before.is_some()
+        && !only_adds_capacity(change)
 }
 
 /// Whether a change only gives more room to data.
-pub(crate) fn gives_room(change: &Change) -> bool {
+pub(crate) fn only_adds_capacity(change: &Change) -> bool {
     let values = change.before.as_ref().zip(change.after.as_ref());
     change.cost == Some(OptionCost::DataDanger)
         && change.changed_default.is_none()

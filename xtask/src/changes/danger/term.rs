@@ -3,14 +3,14 @@
 use std::fmt;
 use std::str::FromStr;
 
-use lurus_spec::settings::hypothetical::{current_values, supposed_changes};
+use lurus_spec::settings::hypothetical::{current_values, hypothetical_changes};
 use lurus_spec::settings::{Change, Record, Subject};
 use serde_json::Value;
 
 use super::is_danger;
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Term {
+pub(crate) enum DangerKey {
     /// `component backups keep: "14d" -> "8d"`
     Setting(Edit),
     /// What only the files show: `on hosts/node-1: nothing uses volume cache-1-data any more`
@@ -50,7 +50,7 @@ impl Edit {
         if self.option == "image" || is_named && name(from) != name(to) {
             return false;
         }
-        let changes = supposed_changes(record, &self.subject, &self.option, [from, to]);
+        let changes = hypothetical_changes(record, &self.subject, &self.option, [from, to]);
         !changes.iter().any(is_danger)
     }
 
@@ -64,7 +64,7 @@ impl Edit {
     pub(super) fn is_reverted(&self, record: &Record) -> bool {
         let values = [self.before.as_str(), self.current(record)];
         values[1] != self.after
-            && supposed_changes(record, &self.subject, &self.option, values).is_empty()
+            && hypothetical_changes(record, &self.subject, &self.option, values).is_empty()
     }
 
     /// The described value; of several, the one that this edit is about.
@@ -118,7 +118,7 @@ impl Edit {
     }
 }
 
-impl fmt::Display for Term {
+impl fmt::Display for DangerKey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Setting(edit) => write!(f, "{edit}"),
@@ -128,7 +128,7 @@ impl fmt::Display for Term {
     }
 }
 
-impl FromStr for Term {
+impl FromStr for DangerKey {
     type Err = &'static str;
 
     fn from_str(line: &str) -> Result<Self, Self::Err> {

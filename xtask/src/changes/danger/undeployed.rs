@@ -20,7 +20,7 @@ pub(super) const MARK: &str = "never-deployed";
 
 /// Whether a cluster cannot have run on servers. If that is not certain, it may have.
 pub(crate) fn is_undeployed(workspace: &Workspace, cluster: &str) -> bool {
-    marked(workspace).contains(cluster) || never_left(&workspace.generated.join(cluster))
+    marked(workspace).contains(cluster) || is_only_local(&workspace.generated.join(cluster))
 }
 
 /// The clusters whose marks still hold.
@@ -42,10 +42,10 @@ fn with_marks(generated: &Utf8Path) -> impl Iterator<Item = String> {
 pub(crate) fn remove_outdated_marks(workspace: &Workspace) {
     for cluster in with_marks(&workspace.generated).filter(|name| has_secrets(workspace, name)) {
         let mark = mark(&workspace.generated, &cluster);
-        let shown = workspace.shown(&mark);
+        let display_path = workspace.display_path(&mark);
         eprint(&match fs::remove_file(&mark) {
             Ok(()) => format!(
-                "{WARNING}removed:{WARNING:#} {shown}; commit that, so that every clone guards the data of {cluster}\n"
+                "{WARNING}removed:{WARNING:#} {display_path}; commit that, so that every clone guards the data of {cluster}\n"
             ),
             Err(why) => format!("{WARNING}warning:{WARNING:#} {why}: delete it, and commit that\n"),
         });
@@ -72,12 +72,12 @@ pub(super) fn was_removed(generated: &Utf8Path, cluster: &str, commits: &str) ->
         "--diff-filter=D",
         "--format=%h",
     ];
-    let asked = Git(root).ask(&[&deletions[..], &[commits, "--", &path]].concat());
-    matches!(asked, Ok(Ok(said)) if !said.is_empty())
+    let answers = Git(root).ask(&[&deletions[..], &[commits, "--", &path]].concat());
+    matches!(answers, Ok(Ok(said)) if !said.is_empty())
 }
 
 /// Whether no other machine can have the folder of a cluster, and this one has no secrets in it.
-fn never_left(folder: &Utf8Path) -> bool {
+fn is_only_local(folder: &Utf8Path) -> bool {
     let mut needs_secrets = false;
     for file in WalkDir::new(folder) {
         let Ok(file) = file else { return false };

@@ -55,7 +55,7 @@ fn body(unified: &str) -> impl Iterator<Item = String> {
 }
 
 /// The whole diff as one hunk, with its unchanged lines.
-pub(super) fn whole(unified: &str, after: &str) -> Hunk {
+pub(super) fn full_hunk(unified: &str, after: &str) -> Hunk {
     let first = runs(unified, after).into_iter().next();
     Hunk {
         within: first.unwrap_or_default().within,

@@ -17,7 +17,7 @@ impl Recipient<'_> {
     /// Whether two lines differ only where each has its recipient's name or address.
     ///
     /// Words are compared in pairs: masking whole lines would make a list of all members differ for each of them.
-    pub(super) fn reads_alike(&self, line: &str, other: &Recipient<'_>, theirs: &str) -> bool {
+    pub(super) fn is_equivalent(&self, line: &str, other: &Recipient<'_>, theirs: &str) -> bool {
         if line == theirs {
             return true;
         }
@@ -31,7 +31,7 @@ impl Recipient<'_> {
 
     fn masked(&self, word: &str) -> String {
         let bare = word.trim_end_matches(ends_word);
-        match self.addresses.iter().position(|own| own == bare) {
+        match self.addresses.iter().position(|item| item == bare) {
             Some(network) => word.replace(bare, &format!("\0{network}")),
             None => word
                 .replace(self.name(), "\u{1}")

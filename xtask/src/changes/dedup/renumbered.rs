@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::changed::{Source, group};
 use super::hunk::Hunk;
 
-pub(super) fn hide_numbers(sources: &mut Vec<Source<'_>>) {
+pub(super) fn mask_numbers(sources: &mut Vec<Source<'_>>) {
     let members = |action: &str| {
         let services = sources
             .iter()

@@ -10,7 +10,7 @@ use super::Class;
 use super::changed::{Source, group};
 use super::hunk::{self, Hunk};
 use super::recipient::Recipient;
-use super::renumbered::hide_numbers;
+use super::renumbered::mask_numbers;
 use crate::changes::Report;
 use crate::changes::cause::{Components, components};
 use crate::changes::effect::{DIGEST, is_rule_test};
@@ -56,9 +56,13 @@ pub(super) fn sources<'a>(
                 all.extend(target.sources(path, diff));
             }
         }
-        covered.extend(plan.workloads.iter().map(|own| own.component.as_str()));
+        covered.extend(
+            plan.workloads
+                .iter()
+                .map(|workload| workload.component.as_str()),
+        );
     }
-    hide_numbers(&mut all);
+    mask_numbers(&mut all);
     all
 }
 
@@ -165,7 +169,7 @@ impl<'a> Target<'a, '_> {
                 .collect();
         }
         let hunks = match (class, after) {
-            (Class::Own, _) => vec![hunk::whole(&diff.unified, after.unwrap_or_default())],
+            (Class::Own, _) => vec![hunk::full_hunk(&diff.unified, after.unwrap_or_default())],
             // The texts of a group are two manifests, and its unified diff numbers their lines apart.
             (Class::Configuration, Some(after)) if self.name == "k3s" => {
                 hunk::between(before.unwrap_or_default(), after)

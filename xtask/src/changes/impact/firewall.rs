@@ -3,14 +3,14 @@
 
 use std::collections::BTreeSet;
 
-use lurus_spec::targets::Admitted;
+use lurus_spec::targets::AllowedCallers;
 
-fn destination<'t>(rule: &Admitted<'t>) -> [&'t str; 3] {
+fn destination<'t>(rule: &AllowedCallers<'t>) -> [&'t str; 3] {
     [rule.over, rule.to, rule.port]
 }
 
 /// Whether one rule lets in all callers of the other.
-fn covers(one: &Admitted<'_>, other: &Admitted<'_>) -> bool {
+fn covers(one: &AllowedCallers<'_>, other: &AllowedCallers<'_>) -> bool {
     let (from, others) = (&one.from, &other.from);
     destination(one) == destination(other)
         && from.prefix() <= others.prefix()
@@ -19,7 +19,7 @@ fn covers(one: &Admitted<'_>, other: &Admitted<'_>) -> bool {
 
 /// Whether one filter refuses callers that the other one lets in.
 pub(super) fn refuses(filter: &str, other: &str) -> bool {
-    let (own, others) = (Admitted::read(filter), Admitted::read(other));
+    let (own, others) = (AllowedCallers::read(filter), AllowedCallers::read(other));
     // A large cluster has thousands of callers, and few of them change.
     let key = |rule| (destination(rule), rule.from);
     let same: BTreeSet<_> = own.iter().map(key).collect();
@@ -29,12 +29,12 @@ pub(super) fn refuses(filter: &str, other: &str) -> bool {
 
 /// The groups that listen on other ports than before, each with a new port.
 pub(super) fn moved(before: &str, after: &str) -> BTreeSet<(String, String)> {
-    let (old, new) = (Admitted::read(before), Admitted::read(after));
+    let (old, new) = (AllowedCallers::read(before), AllowedCallers::read(after));
     let [had, has] = [&old, &new].map(|rules| BTreeSet::from_iter(rules.iter().map(destination)));
-    let gone = old.iter().filter(|rule| !has.contains(&destination(rule)));
-    let gone: BTreeSet<&str> = gone.map(|rule| rule.group).collect();
+    let removed = old.iter().filter(|rule| !has.contains(&destination(rule)));
+    let removed: BTreeSet<&str> = removed.map(|rule| rule.group).collect();
     let come = new.iter().filter(|rule| !had.contains(&destination(rule)));
-    let come = come.filter(|rule| gone.contains(rule.group));
+    let come = come.filter(|rule| removed.contains(rule.group));
     come.map(|rule| (rule.group.to_owned(), rule.port.to_owned()))
         .collect()
 }

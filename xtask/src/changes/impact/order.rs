@@ -18,10 +18,10 @@ use lurus_spec::targets::local::Local;
 
 use self::host::Host;
 use super::firewall;
-use crate::changes::phases::{Phase, SetUp, Turn, Update, Work};
+use crate::changes::phases::{Phase, SetUp, Update, UpdateStep, Work};
 use crate::changes::proxies::{proxies_first, stores_behind};
 use crate::changes::relocated::{Relocation, obstacle, relocations};
-use crate::changes::{Compose, by_program};
+use crate::changes::{Compose, automatic_steps};
 use crate::repo::description::Description;
 use crate::repo::sync::Comparison;
 use crate::system::terminal::HEADING;
@@ -34,9 +34,9 @@ mod tests;
 struct Entry<'p> {
     /// The component that changes; `None` if it is about whole hosts.
     component: Option<&'p Name>,
-    says: String,
+    description: String,
     /// What to type in place of the usual command.
-    types: Vec<String>,
+    commands: Vec<String>,
 }
 
 /// Members that do not run as the files of their host say, by host.
@@ -51,14 +51,14 @@ pub(in crate::changes) fn orders(
     let mut out = String::new();
     for compiled in &description.compiled {
         let changes = changes(compiled, comparison);
-        out += &here(compiled, compose);
+        out += &local_commands(compiled, compose);
         let Some(plan) = compiled.plans.get(Hosts.name()) else {
             continue;
         };
         let place = format!("{}/{}", compiled.name, Hosts.name());
         let hosts = hosts(compiled, plan, compose, comparison);
         let (folder, state) = (Hosts::folder(plan), Hosts::state_folder(plan));
-        if hosts.values().any(|host| host.leaves_home(&state)) {
+        if hosts.values().any(|host| host.migrates_from_home(&state)) {
             out += &format!(
                 "{HEADING}{place}{HEADING:#} moves from the ssh account's home to {folder}: `cargo xtask rollout {}` restarts every member once, primary last; volumes and passwords stay\n",
                 compiled.name
@@ -91,13 +91,13 @@ pub(in crate::changes) fn orders(
             plan,
             &compiled.record,
             [&before].into_iter(),
-            &mut work.turns,
+            &mut work.batches,
         );
         let steps = entries(plan, &hosts, &work);
         if steps.is_empty() {
             continue;
         }
-        let how = match get_other_addresses(&changes) {
+        let how = match changes_addresses(&changes) {
             true => "if the machines stay the same, follow \"Change host addresses\" in the runbook; onto a new machine, `rollout` moves the members if another host stays, and else starts empty: give the new one a new name".to_owned(),
             false => format!("`cargo xtask rollout {}` does it", compiled.name),
         };
@@ -114,14 +114,18 @@ pub(in crate::changes) fn orders(
             let workloads = plan.workloads.iter();
             let own = workloads.filter(|own| step.component == Some(&own.component));
             for due in migrations.extract_if(.., |due| own.clone().any(|own| own.awaits(due))) {
-                let line = Hosts::migrate_by_hand(plan, due);
+                let line = Hosts::manual_migration(plan, due);
                 out += &format!(
                     "{:>13}the migration of {}\n{:>15}{line}\n",
                     "", due.name, ""
                 );
             }
-            out += &format!("{number:>11}  {}\n", step.says);
-            out.extend(step.types.iter().map(|line| format!("{:>15}{line}\n", "")));
+            out += &format!("{number:>11}  {}\n", step.description);
+            out.extend(
+                step.commands
+                    .iter()
+                    .map(|line| format!("{:>15}{line}\n", "")),
+            );
         }
         let waits = waits(plan, &hosts, &steps).into_iter();
         out.extend(waits.map(|(_, line)| format!("{:>13}{line}\n", "")));
@@ -145,12 +149,12 @@ pub(in crate::changes) fn disturbance(
 ) -> Disturbance {
     let hosts = hosts(compiled, plan, compose, comparison);
     let work = work(plan, &hosts, &changes(compiled, comparison));
-    let members = work.turns.iter().flat_map(Turn::members);
+    let members = work.batches.iter().flat_map(UpdateStep::members);
     let mut restarted = BTreeSet::from_iter(members.map(|(_, member)| member.to_owned()));
     let members = plan.members().map(|(_, member)| member);
     let readdressed = members.filter(|one| work.readdressed.contains(&one.host.to_string()));
     restarted.extend(readdressed.map(|member| member.name.to_string()));
-    let settings = by_program(comparison, &format!("{}/{}", compiled.name, Hosts.name()));
+    let settings = automatic_steps(comparison, &format!("{}/{}", compiled.name, Hosts.name()));
     let renewed = settings
         .into_iter()
         .filter(|(_, steps)| steps.iter().any(|steps| steps.renews));
@@ -262,7 +266,7 @@ fn hosts<'c>(
 }
 
 /// What applies a change on the local engine, if it recreates anything there.
-fn here(compiled: &Compiled, compose: &BTreeMap<TreePath, Compose>) -> String {
+fn local_commands(compiled: &Compiled, compose: &BTreeMap<TreePath, Compose>) -> String {
     let place = format!("{}/{}", compiled.name, Local.name());
     let mut own = compose
         .iter()
@@ -302,7 +306,7 @@ fn changes_encryption(change: &Change) -> bool {
 }
 
 /// Whether existing hosts get other addresses.
-fn get_other_addresses(changes: &[Change]) -> bool {
+fn changes_addresses(changes: &[Change]) -> bool {
     changes.iter().any(|change| {
         let is_of_host = matches!(change.subject, Subject::Host(_)) && change.option == "address";
         is_of_host && change.before.is_some() && change.after.is_some()
@@ -315,51 +319,51 @@ fn work<'p>(plan: &'p Plan, hosts: &BTreeMap<&str, Host<'_>>, changes: &[Change]
         meant.map(|(name, _)| (*name).to_owned()).collect()
     };
     // The files of a host name the other hosts, so members with new addresses do not find members with old ones.
-    if get_other_addresses(changes) {
+    if changes_addresses(changes) {
         return Work {
             readdressed: named(&|host| host.project.is_some()),
             ..Work::default()
         };
     }
-    let mut turns = Vec::new();
+    let mut batches = Vec::new();
     // The hosts that still run members whose places others take.
-    let exchanging = hosts.iter().filter(|(_, host)| host.exchanges);
+    let exchanging = hosts.iter().filter(|(_, host)| host.replaces_members);
     let mut occupied: BTreeSet<&str> = exchanging.map(|(name, _)| *name).collect();
     for turn in &plan.order {
         // New members are refused by those that do not know them yet.
-        turns.extend(told(plan, hosts, &turn.component, false));
-        turns.extend(started(plan, hosts, &turn.component, &mut occupied));
+        batches.extend(reload_batch(plan, hosts, &turn.component, false));
+        batches.extend(restart_updates(plan, hosts, &turn.component, &mut occupied));
     }
     for turn in &plan.order {
-        turns.extend(told(plan, hosts, &turn.component, true));
+        batches.extend(reload_batch(plan, hosts, &turn.component, true));
     }
     // Whoever still uses an old port or address needs it until everybody has new files.
-    let is_late = |host: &Host<'_>| !turns.is_empty() && host.shuts_out();
+    let is_late = |host: &Host<'_>| !batches.is_empty() && host.narrows_firewall();
     let early = named(&|host| host.has_system_files() && !is_late(host));
-    let others = named(&|host| host.has_more_than_filter() && is_late(host));
+    let others = named(&|host| host.has_more_than_firewall() && is_late(host));
     let set_ups = [(early, true), (others, false)].into_iter();
     let set_ups = set_ups.filter(|(hosts, _)| !hosts.is_empty());
     Work {
-        opened: named(&|host| host.lets_in() && is_late(host)),
+        opened: named(&|host| host.widens_firewall() && is_late(host)),
         set_ups: Vec::from_iter(set_ups.map(|(hosts, has_firewall)| SetUp {
             hosts,
             has_firewall,
         })),
         closed: named(&is_late),
-        turns,
+        batches,
         ..Work::default()
     }
 }
 
 fn entries<'p>(plan: &Plan, hosts: &BTreeMap<&str, Host<'_>>, work: &Work<'p>) -> Vec<Entry<'p>> {
-    let of_hosts = |says, types| Entry {
+    let of_hosts = |description, commands| Entry {
         component: None,
-        says,
-        types,
+        description,
+        commands,
     };
     let firewalls = |hosts: &[String], change: &str, line: String| {
-        let says = format!("the firewalls of {} {change}", hosts.join(", "));
-        (!hosts.is_empty()).then(|| of_hosts(says, vec![line]))
+        let description = format!("the firewalls of {} {change}", hosts.join(", "));
+        (!hosts.is_empty()).then(|| of_hosts(description, vec![line]))
     };
     let readdressed = work.readdressed.iter();
     let mut entries = Vec::from_iter(
@@ -378,11 +382,11 @@ fn entries<'p>(plan: &Plan, hosts: &BTreeMap<&str, Host<'_>>, work: &Work<'p>) -
                 } else {
                     ", without etc/nftables.conf"
                 };
-                let says = format!("the system files of {}{but}", set_up.hosts.join(", "));
-                of_hosts(says, Vec::new())
+                let description = format!("the system files of {}{but}", set_up.hosts.join(", "));
+                of_hosts(description, Vec::new())
             })),
             Phase::UpdateComponents => {
-                entries.extend(work.turns.iter().map(|turn| entry(plan, hosts, turn)));
+                entries.extend(work.batches.iter().map(|batch| entry(plan, hosts, batch)));
             }
             Phase::CloseFirewalls => entries.extend(firewalls(
                 &work.closed,
@@ -416,53 +420,53 @@ fn entries<'p>(plan: &Plan, hosts: &BTreeMap<&str, Host<'_>>, work: &Work<'p>) -
     entries
 }
 
-fn entry<'p>(plan: &Plan, hosts: &BTreeMap<&str, Host<'_>>, turn: &Turn<'p>) -> Entry<'p> {
-    let (component, places) = (turn.component, turn.hosts.iter());
+fn entry<'p>(plan: &Plan, hosts: &BTreeMap<&str, Host<'_>>, batch: &UpdateStep<'p>) -> Entry<'p> {
+    let (component, places) = (batch.component, batch.hosts.iter());
     let places = places.map(|(host, members)| format!("{host} ({})", members.join(" ")));
     let members = format!("{component}: {}", Vec::from_iter(places).join(", "));
-    let (says, types) = match turn.update {
+    let (description, commands) = match batch.update {
         Update::Exchange => {
-            let words = if turn.builds {
+            let args = if batch.builds {
                 "--build MEMBERS"
             } else {
                 "MEMBERS"
             };
             (
                 format!("{members}, replacing members that are no longer described"),
-                vec![Hosts::exchange(plan, "HOST", words)],
+                vec![Hosts::exchange(plan, "HOST", args)],
             )
         }
         Update::Restart => {
-            let build = turn.builds.then(|| Hosts::build(plan, "HOST", "MEMBERS"));
-            let is_forced = turn
+            let build = batch.builds.then(|| Hosts::build(plan, "HOST", "MEMBERS"));
+            let is_forced = batch
                 .members()
                 .any(|(host, one)| hosts[host].needs_force(one));
             let force = is_forced.then(|| Hosts::up(plan, "HOST", "--force-recreate MEMBERS"));
             (members, Vec::from_iter(build.or(force)))
         }
         Update::Reload | Update::Configure => {
-            let does = match (turn.lines.is_empty(), turn.has_procedure) {
+            let does = match (batch.lines.is_empty(), batch.has_procedure) {
                 (true, _) => ": what `procedure` says above",
                 (false, false) => " reloads its configuration",
                 (false, true) => " reloads its configuration; then what `procedure` says above",
             };
-            (format!("{component}{does}"), turn.lines.clone())
+            (format!("{component}{does}"), batch.lines.clone())
         }
     };
     Entry {
         component: Some(component),
-        says,
-        types,
+        description,
+        commands,
     }
 }
 
 /// The turns in which members of a component restart, and in which new ones take the place of others on the `occupied` hosts.
-fn started<'p>(
+fn restart_updates<'p>(
     plan: &Plan,
     hosts: &BTreeMap<&str, Host<'_>>,
     component: &'p Name,
     occupied: &mut BTreeSet<&str>,
-) -> Vec<Turn<'p>> {
+) -> Vec<UpdateStep<'p>> {
     let exchanges = |name: &str, member: &str| {
         let mut members = plan.members();
         // A scheduled task starts no container now.
@@ -473,34 +477,34 @@ fn started<'p>(
         };
         occupied.contains(name) && hosts[name].is_new(member) && starts()
     };
-    let exchanged = Turn::of(plan, component, Update::Exchange, exchanges);
-    let restarted = Turn::of(plan, component, Update::Restart, |name, member| {
+    let exchanged = UpdateStep::of(plan, component, Update::Exchange, exchanges);
+    let restarted = UpdateStep::of(plan, component, Update::Restart, |name, member| {
         hosts.get(name).is_some_and(|host| host.recreates(member)) && !exchanges(name, member)
     });
     occupied.retain(|name| exchanged.hosts.iter().all(|(host, _)| host != name));
-    let mut turns = vec![exchanged, restarted];
-    turns.retain(|turn| !turn.hosts.is_empty());
-    for turn in &mut turns {
-        let builds = turn.members().any(|(host, one)| hosts[host].builds(one));
-        turn.builds = builds;
+    let mut batches = vec![exchanged, restarted];
+    batches.retain(|batch| !batch.hosts.is_empty());
+    for batch in &mut batches {
+        let builds = batch.members().any(|(host, one)| hosts[host].builds(one));
+        batch.builds = builds;
     }
-    turns
+    batches
 }
 
 /// The turn in which running members of a component are told about their new files; `None` if none is. `exchanges` selects the
 /// hosts on which members take the place of others, or the other hosts.
-fn told<'p>(
+fn reload_batch<'p>(
     plan: &Plan,
     hosts: &BTreeMap<&str, Host<'_>>,
     component: &'p Name,
     exchanges: bool,
-) -> Option<Turn<'p>> {
+) -> Option<UpdateStep<'p>> {
     let (mut types, mut has_steps) = (Vec::new(), false);
     let grows = grows(plan, hosts, component)
         || stores_behind(plan, component).any(|store| grows(plan, hosts, &store.component));
-    for (name, members) in plan.placed(component) {
+    for (name, members) in plan.members_by_host(component) {
         let host = hosts.get(name.as_str());
-        let Some(host) = host.filter(|host| host.exchanges == exchanges) else {
+        let Some(host) = host.filter(|host| host.replaces_members == exchanges) else {
             continue;
         };
         for member in members {
@@ -523,9 +527,9 @@ fn told<'p>(
             }
         }
     }
-    (has_steps || !types.is_empty()).then(|| Turn {
+    (has_steps || !types.is_empty()).then(|| UpdateStep {
         has_procedure: has_steps,
-        ..Turn::running(component, Update::Reload, types)
+        ..UpdateStep::running(component, Update::Reload, types)
     })
 }
 
@@ -545,7 +549,7 @@ fn waits<'p>(
     hosts: &BTreeMap<&str, Host<'_>>,
     steps: &[Entry<'_>],
 ) -> Vec<(&'p Name, String)> {
-    let filters = hosts.values().filter_map(Host::filters);
+    let filters = hosts.values().filter_map(Host::firewalls);
     let moved = filters.flat_map(|(before, after)| firewall::moved(before, after));
     let moved: BTreeSet<(String, String)> = moved.collect();
     let mut callers: BTreeMap<&Name, BTreeSet<&Name>> = BTreeMap::new();

@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Price, row};
+use super::{TargetCost, row};
 use crate::changes::effect::Severity;
 use crate::system::terminal::{HEADING, count};
 
@@ -23,21 +23,21 @@ pub(crate) fn fits(text: &str) -> bool {
 pub(in crate::changes) struct Overview<'s> {
     targets: Targets<'s>,
     /// The places whose files cannot be compared.
-    unknown: Vec<&'s Price>,
+    unknown: Vec<&'s TargetCost>,
 }
 
 /// Steps that differ only in their hosts and in the numbers of their members.
-struct Alike<'s> {
+struct SimilarSteps<'s> {
     first: &'s str,
     hosts: Vec<&'s str>,
 }
 
 /// The steps of each target, by their cost and by what they have in common.
-type Targets<'s> = BTreeMap<&'s str, BTreeMap<Severity, BTreeMap<String, Alike<'s>>>>;
+type Targets<'s> = BTreeMap<&'s str, BTreeMap<Severity, BTreeMap<String, SimilarSteps<'s>>>>;
 
-fn targets<'s>(prices: &'s [Price], fresh: &BTreeSet<String>) -> Targets<'s> {
+fn targets<'s>(prices: &'s [TargetCost], fresh: &BTreeSet<String>) -> Targets<'s> {
     let mut targets = Targets::new();
-    for Price { place, lines } in prices {
+    for TargetCost { place, lines } in prices {
         let (target, host) = match place.rsplit_once('/') {
             Some((target, host)) if target.contains('/') => (target, Some(host)),
             Some(_) | None => (place.as_str(), None),
@@ -54,7 +54,7 @@ fn targets<'s>(prices: &'s [Price], fresh: &BTreeSet<String>) -> Targets<'s> {
                 .or_default()
                 .entry(line.severity)
                 .or_default();
-            let alike = steps.entry(shape).or_insert(Alike {
+            let alike = steps.entry(shape).or_insert(SimilarSteps {
                 first: &line.text,
                 hosts: Vec::new(),
             });
@@ -73,7 +73,7 @@ fn shape(step: &str, host: &str) -> String {
 
 impl<'s> Overview<'s> {
     /// `fresh` has the places in which nothing has run so far.
-    pub(in crate::changes) fn of(prices: &'s [Price], fresh: &BTreeSet<String>) -> Self {
+    pub(in crate::changes) fn of(prices: &'s [TargetCost], fresh: &BTreeSet<String>) -> Self {
         Self {
             targets: targets(prices, fresh),
             unknown: prices.iter().filter(|price| price.lines.is_err()).collect(),
@@ -81,20 +81,20 @@ impl<'s> Overview<'s> {
     }
 
     /// The steps for a screen, with at most so many entries in each list.
-    pub(in crate::changes) fn shortened(&self, most: usize) -> String {
+    pub(in crate::changes) fn shortened(&self, max: usize) -> String {
         let mut out: String = self
             .unknown
             .iter()
-            .take(most)
+            .take(max)
             .map(|price| price.text())
             .collect();
         for (target, costs) in &self.targets {
             out += &format!("{HEADING}{target}{HEADING:#}\n");
             for (severity, steps) in costs {
-                for (number, alike) in (1..=most).zip(steps.values()) {
+                for (number, alike) in (1..=max).zip(steps.values()) {
                     let mut text = alike.text(*severity);
-                    if number == most && steps.len() > most {
-                        text += &format!("; and {}", count(steps.len() - most, "other"));
+                    if number == max && steps.len() > max {
+                        text += &format!("; and {}", count(steps.len() - max, "other"));
                     }
                     out += &row(*severity, &text);
                 }
@@ -104,7 +104,7 @@ impl<'s> Overview<'s> {
     }
 }
 
-impl Alike<'_> {
+impl SimilarSteps<'_> {
     fn text(&self, severity: Severity) -> String {
         let step = match severity == Severity::Danger {
             true => self.first.to_owned(),
@@ -140,7 +140,7 @@ mod tests {
                 1000 => Line::new(Severity::Procedure, "the host's clock".to_owned()),
                 _ => Line::new(Severity::Reload, format!("edge-{number} (nginx.conf)")),
             };
-            Price {
+            TargetCost {
                 place: format!("shop/hosts/node-{number}"),
                 lines: Ok(vec![line]),
             }

@@ -36,7 +36,7 @@ impl Object<'_> {
             let pods = ranges(&added);
             lines.push(match replaces_job && self.kind == "Job" {
                 true => {
-                    let text = format!("{pods} ({}): runs again", self.because(texts));
+                    let text = format!("{pods} ({}): runs again", self.reason(texts));
                     Line::new(Severity::Recreate, text)
                 }
                 false => Line::new(Severity::New, format!("{pods} ({self})")),
@@ -57,7 +57,7 @@ impl Object<'_> {
                 _ => {}
             }
             let pods = ranges(&stay);
-            let mut text = format!("{pods} ({})", self.because(texts));
+            let mut text = format!("{pods} ({})", self.reason(texts));
             if !order.is_empty() {
                 text += &format!(": {}", order.join(", "));
             }
@@ -161,13 +161,13 @@ impl Object<'_> {
     }
 
     /// The namespace of the object: the new one, or the old one if the object is deleted.
-    pub(super) fn space(&self) -> Option<&str> {
+    pub(super) fn namespace(&self) -> Option<&str> {
         let Change { before, after } = self.change;
         let mut known = [after, before].into_iter();
         known.find_map(|object| object["metadata"]["namespace"].as_str())
     }
 
-    fn because(&self, texts: &Texts) -> String {
+    fn reason(&self, texts: &Texts) -> String {
         let mut named: Vec<String> = texts.named.iter().cloned().collect();
         named.push(self.to_string());
         named.join(", ")
@@ -182,7 +182,7 @@ impl fmt::Display for Object<'_> {
 
 /// The command that deletes objects of one namespace.
 pub(super) fn delete(objects: &[&Object<'_>]) -> String {
-    let space = objects.first().and_then(|first| first.space());
+    let space = objects.first().and_then(|first| first.namespace());
     let space = space.map_or_default(|space| format!(" -n {space}"));
     let names = objects.iter();
     let names =

@@ -55,7 +55,7 @@ fn diff(before: Option<&str>, after: Option<String>, impact: Option<Impact>) -> 
 }
 
 #[track_caller]
-fn said(diff: &FileDiff, expected: &[&str]) {
+fn assert_summary(diff: &FileDiff, expected: &[&str]) {
     let objects = Objects::of(diff);
     let lines = objects.map(|objects| objects.lines(diff.impact.as_ref()));
     assert_eq!(texts(&lines.unwrap_or_default()), expected);
@@ -68,7 +68,7 @@ fn check(replace: &[(&str, &str)], expected: &[&str]) {
         assert!(text.contains(from), "{from} is not in the old text");
         text.replace(from, to)
     });
-    said(&diff(Some(OLD), Some(after), Some(impact())), expected);
+    assert_summary(&diff(Some(OLD), Some(after), Some(impact())), expected);
 }
 
 const ROLL: (&str, &str) = ("annotations: {digest: '1'}", "annotations: {digest: '2'}");
@@ -153,7 +153,7 @@ fn members_come_and_go_and_other_objects_leave_them_alone() {
 
 #[test]
 fn a_removed_group_stays_until_it_is_deleted() {
-    said(
+    assert_summary(
         &diff(None, Some(OLD.to_owned()), Some(impact())),
         &[
             "new: a-1..a-3 (Job b-1)",
@@ -161,7 +161,7 @@ fn a_removed_group_stays_until_it_is_deleted() {
             "apply: ConfigMap a-config, NetworkPolicy a",
         ],
     );
-    said(
+    assert_summary(
         &diff(Some(OLD), None, None),
         &[
             "removed: ConfigMap a-config, NetworkPolicy a, StatefulSet a: stays until you run `kubectl -n x delete configmap/a-config networkpolicy/a statefulset/a`",
@@ -191,8 +191,8 @@ spec: {replicas: 2, ordinals: {start: 1}, template: {spec: {containers: [{env: [
     };
     let recreate = "recreate: a-1, a-2 (StatefulSet a): from a-2 down, each ready before the next";
     let danger = "danger: a-1, a-2 (NODE): it begins empty";
-    said(&changed("value: a", "value: b"), &[recreate, danger]);
-    said(&changed("value: '1'", "value: '2'"), &[recreate]);
+    assert_summary(&changed("value: a", "value: b"), &[recreate, danger]);
+    assert_summary(&changed("value: '1'", "value: '2'"), &[recreate]);
 }
 
 #[test]
@@ -201,14 +201,14 @@ fn another_namespace_has_other_objects() {
         let new = text.replace("lurus-x", "acme-x");
         diff(Some(text), Some(new), Some(Impact::default()))
     };
-    said(
+    assert_summary(
         &renamed("kind: Namespace\nmetadata: {name: lurus-x}\n---\nkind: A\nmetadata: {name: a}\n"),
         &[
             "apply: Namespace acme-x",
             "removed: Namespace lurus-x: stays until you run `kubectl delete namespace/lurus-x`",
         ],
     );
-    said(
+    assert_summary(
         &renamed(
             "kind: StatefulSet\nmetadata: {name: a, namespace: lurus-x}\nspec: {replicas: 2, selector: lurus-x, ordinals: {start: 1}}\n",
         ),

@@ -14,11 +14,11 @@ use crate::repo::commit::Commit;
 use crate::system::terminal::count;
 
 /// The size in bytes that only risks make a comment exceed. Bitbucket accepts 32,768 characters, GitHub 65,536, GitLab a million.
-pub(crate) const LONGEST_COMMENT: usize = 32_000;
+pub(crate) const MAX_COMMENT_BYTES: usize = 32_000;
 /// The room that is kept for the note on what was cut.
 const NOTE: usize = 600;
 /// The room that long changes of configuration leave for the parts below them.
-const BELOW: usize = 6_000;
+const FOOTER_BYTES: usize = 6_000;
 /// Changes of configuration with more lines are folded.
 const UNFOLDED: usize = 40;
 /// The marker by which a program finds the comment that it wrote before.
@@ -38,7 +38,7 @@ impl Report {
             head += &Part::open(&title, Block::Output).printed(&lines);
         }
         let against = commit.map_or_else(|| Markdown::text("the files on disk"), Markdown::code);
-        if self.prices.is_empty() {
+        if self.costs.is_empty() {
             let none = if self.has_other_changes() {
                 "Nothing else"
             } else {
@@ -54,7 +54,7 @@ impl Report {
         let foot =
             format!("\nCompared with {against}. To see all of this, and the steps: {command}\n");
         let mut body = Body {
-            room: LONGEST_COMMENT.saturating_sub(head.len() + foot.len() + NOTE),
+            bytes_left: MAX_COMMENT_BYTES.saturating_sub(head.len() + foot.len() + NOTE),
             ..Body::default()
         };
         self.fill(&mut body, edits);
@@ -63,7 +63,7 @@ impl Report {
 
     /// Adds the parts in the order of their importance.
     fn fill(&self, body: &mut Body, edits: &[Edit]) {
-        if let Some(Section { title, lines }) = self.by_hand() {
+        if let Some(Section { title, lines }) = self.manual_steps() {
             body.add(&Part::open(&title, Block::Output), "manual work", &[lines]);
         }
         let mut causes = self.causes();
@@ -81,15 +81,15 @@ impl Report {
             )
         };
         let table = format!("\n{}", print(&[self.table()]));
-        match body.room.checked_sub(table.len()) {
+        match body.bytes_left.checked_sub(table.len()) {
             Some(room) => {
-                body.room = room;
+                body.bytes_left = room;
                 body.text += &table;
             }
             None => body.count("costs", self.clusters.len()),
         }
-        let kept = body.room.min(BELOW);
-        body.room -= kept;
+        let kept = body.bytes_left.min(FOOTER_BYTES);
+        body.bytes_left -= kept;
         body.add(
             &Part::open("Your own files", Block::Diff),
             "your own files",
@@ -106,7 +106,7 @@ impl Report {
         };
         configuration.extend(programs(edits).map(|line| vec![line]));
         body.add(&part, "configuration", &configuration);
-        body.room += kept;
+        body.bytes_left += kept;
 
         for Section { title, lines } in self.guarantees(false) {
             body.add(
@@ -133,7 +133,7 @@ impl Report {
     fn costs(&self, cluster: &ClusterReport) -> Markdown {
         // `None` where the files cannot be compared.
         let mut targets: BTreeMap<&str, BTreeSet<Option<Severity>>> = BTreeMap::new();
-        for price in self.prices.iter().filter(|price| !price.is_nothing()) {
+        for price in self.costs.iter().filter(|price| !price.is_empty()) {
             let mut parts = price.place.split('/');
             if parts.next() == Some(cluster.name.as_str()) {
                 let steps = targets.entry(parts.next().unwrap_or_default()).or_default();
@@ -144,7 +144,7 @@ impl Report {
                 }
             }
         }
-        if cluster.felt.is_some() || targets.len() > 1 {
+        if cluster.user_impact.is_some() || targets.len() > 1 {
             targets.remove("local");
         }
         let costs = targets.iter().map(|(target, steps)| {
@@ -202,7 +202,7 @@ impl<'t> Part<'t> {
 struct Body {
     text: String,
     /// The bytes that are left.
-    room: usize,
+    bytes_left: usize,
     /// The number of lines that did not fit, by what they show.
     cut: BTreeMap<&'static str, usize>,
 }
@@ -211,19 +211,19 @@ impl Body {
     /// Adds groups of lines. The longest groups are cut first, so that a large file does not hide a small one.
     fn add(&mut self, part: &Part<'_>, what: &'static str, groups: &[Vec<String>]) {
         /// Below this share in bytes, whole groups are left out instead.
-        const LEAST: usize = 400;
-        let (mut share, mut shown) = (self.room, groups.len());
+        const MIN_SHARE: usize = 400;
+        let (mut share, mut shown) = (self.bytes_left, groups.len());
         let all: usize = groups.iter().map(Vec::len).sum();
         while shown > 0 && all > 0 {
-            let (lines, kept) = within(&groups[..shown], share);
+            let (lines, kept) = truncate_groups(&groups[..shown], share);
             let text = part.printed(&lines);
-            if text.len() <= self.room {
-                self.room -= text.len();
+            if text.len() <= self.bytes_left {
+                self.bytes_left -= text.len();
                 self.text += &text;
                 self.count(what, all - kept);
                 return;
             }
-            match share > LEAST {
+            match share > MIN_SHARE {
                 true => share = share * 7 / 8,
                 false => shown = shown * 7 / 8,
             }
@@ -253,7 +253,7 @@ impl Body {
 }
 
 /// The lines of each group that fit into `share` bytes, with a mark for each gap; and their number without the marks.
-fn within(groups: &[Vec<String>], share: usize) -> (Vec<String>, usize) {
+fn truncate_groups(groups: &[Vec<String>], share: usize) -> (Vec<String>, usize) {
     let mark = |gap: usize| (gap > 0).then(|| format!("… {} left out", count(gap, "line")));
     let (mut lines, mut kept) = (Vec::new(), 0);
     for group in groups {

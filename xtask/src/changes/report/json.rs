@@ -27,7 +27,7 @@ use super::sections::kind_and_name;
 use super::{ClusterReport, Report};
 use crate::changes::danger::Danger;
 use crate::changes::dedup::Edit;
-use crate::changes::impact::Price;
+use crate::changes::impact::TargetCost;
 use crate::repo::commit::Commit;
 
 impl Report {
@@ -40,7 +40,7 @@ impl Report {
             "sealed_secrets": self.sealed,
             "kubernetes_secrets": Vec::from_iter(self.clusters.iter().flat_map(|one| &one.new_secrets)),
             "configuration": edits,
-            "steps": Vec::from_iter(self.prices.iter().flat_map(steps)),
+            "steps": Vec::from_iter(self.costs.iter().flat_map(steps)),
             "order": strip_str(&self.orders).to_string(),
         });
         format!("{report}\n")
@@ -64,7 +64,7 @@ fn cluster(cluster: &ClusterReport) -> Value {
         "renamed_from": cluster.renamed_from,
         "guarantees": Vec::from_iter(guarantees),
         "guarantees_compared": !cluster.lacks_guarantees,
-        "felt": cluster.felt,
+        "felt": cluster.user_impact,
         "irreversible": cluster.irreversible,
         "settings": Vec::from_iter(cluster.settings.iter().map(setting)),
         "files": cluster.files,
@@ -97,7 +97,7 @@ fn setting(change: &Change) -> Value {
     })
 }
 
-fn steps(price: &Price) -> Vec<Value> {
+fn steps(price: &TargetCost) -> Vec<Value> {
     let step = |cost: &str, text: &str| json!({"place": price.place, "cost": cost, "text": text});
     match &price.lines {
         Ok(lines) => lines

@@ -6,7 +6,7 @@ use lurus_spec::guarantees;
 use lurus_spec::settings::{Change, NAME, Subject};
 
 use super::{ClusterReport, Report, State, is_lurus_version};
-use crate::changes::danger::{Kind as DangerKind, allow, allow_written};
+use crate::changes::danger::{Kind as DangerKind, allow, allow_generated_command};
 use crate::changes::effect::ranges;
 use crate::changes::excerpt::{abridged, visible};
 use crate::system::terminal::count;
@@ -80,7 +80,7 @@ impl Report {
             };
             let obstacle = danger.obstacle.as_ref().map(ToString::to_string);
             let notes = [Some(consent), danger.advice.clone(), obstacle];
-            ((notes, danger.anywhere()), danger.place_and_text())
+            ((notes, danger.dedup_key()), danger.place_and_text())
         });
         let dangers = grouped(dangers).into_iter().map(|((notes, _), alike)| {
             let places = listed(alike.iter().map(|(place, _)| *place));
@@ -97,7 +97,7 @@ impl Report {
                 "To allow this for {cluster}, run this and commit consent/:"
             ));
             lines.push(match self.has_base {
-                true => format!("  {}", allow_written(&dangers)),
+                true => format!("  {}", allow_generated_command(&dangers)),
                 false => format!("  {}", allow([cluster])),
             });
         }
@@ -112,26 +112,26 @@ impl Report {
             outages.map(|outage| format!("{}: {outage}", cluster.name))
         });
         let outages = Section::new("Outages that the claims accept", outages);
-        self.felt().into_iter().chain(outages).collect()
+        self.rollout_impact().into_iter().chain(outages).collect()
     }
 
     /// A line for the clusters whose users will feel the same.
-    fn felt(&self) -> Option<Section> {
+    fn rollout_impact(&self) -> Option<Section> {
         let clusters = self.clusters.iter().filter_map(|cluster| {
             let closed = cluster
                 .guarantees
                 .iter()
-                .filter(|change| change.begins_maintenance());
+                .filter(|change| change.starts_maintenance());
             let closed = closed.filter_map(|change| change.subject.split_once('/'));
             let mut clauses = Vec::from_iter(
                 closed.map(|(_, site)| format!("{site} answers 503 until its maintenance ends")),
             );
             let changes_k3s = cluster.state == State::Changed && cluster.files.contains_key("k3s");
-            if cluster.felt.is_none() && !changes_k3s {
+            if cluster.user_impact.is_none() && !changes_k3s {
                 return None;
             }
-            clauses.extend(cluster.felt.iter().flatten().cloned());
-            let shut = cluster.guarantees.iter().filter(|one| shuts_out(one));
+            clauses.extend(cluster.user_impact.iter().flatten().cloned());
+            let shut = cluster.guarantees.iter().filter(|one| revokes_access(one));
             let shut = BTreeSet::from_iter(shut.map(|change| &change.subject));
             clauses.extend(
                 shut.iter()
@@ -149,7 +149,7 @@ impl Report {
                     .map(|site| format!("who may use {site} changes")),
             );
             if changes_k3s {
-                if clauses.is_empty() && cluster.felt.is_some() {
+                if clauses.is_empty() && cluster.user_impact.is_some() {
                     clauses.push("nothing on hosts".to_owned());
                 }
                 clauses.push("on k3s, only `rollout --plan` can tell".to_owned());
@@ -168,11 +168,11 @@ impl Report {
         )
     }
 
-    pub(super) fn by_hand(&self) -> Option<Section> {
+    pub(super) fn manual_steps(&self) -> Option<Section> {
         let steps = self.clusters.iter().flat_map(|cluster| {
             // Each host has the same step for its own member.
             let alike = cluster
-                .by_hand
+                .manual_steps
                 .iter()
                 .map(|step| step.split_once(' ').unwrap_or_default());
             let alike = grouped(alike.map(|(member, step)| (step, member))).into_iter();
@@ -245,7 +245,8 @@ impl Report {
         let mut all = Vec::new();
         for cluster in &self.clusters {
             for change in &cluster.settings {
-                let words = Words::of(change, cluster.added_or_removed.contains(&change.subject));
+                let words =
+                    SettingChange::of(change, cluster.added_or_removed.contains(&change.subject));
                 all.push(((words, &change.subject), (cluster.name.as_str(), change)));
             }
         }
@@ -277,7 +278,7 @@ fn warning(statement: &str) -> String {
 
 /// A changed setting without its subject's name and its place.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
-struct Words {
+struct SettingChange {
     /// `host `
     kind: &'static str,
     /// ` memory 8GiB → 16GiB`
@@ -286,13 +287,13 @@ struct Words {
     effect: String,
 }
 
-impl Words {
+impl SettingChange {
     fn of(change: &Change, is_added_or_removed: bool) -> Self {
         let option = &change.option;
         let is_detail = is_added_or_removed && !option.is_empty();
         let difference = match (&change.before, &change.after) {
             _ if is_lurus_version(change) => change.difference(),
-            _ if change.changed_default.is_some() => change.said_of(""),
+            _ if change.changed_default.is_some() => change.display_for(""),
             (None, Some(new)) if is_detail => format!(" {option} = {new}"),
             (Some(old), None) if is_detail => format!(" {option} was {old}"),
             (None, Some(new)) if !option.is_empty() => format!(" {option} added: {new}"),
@@ -303,7 +304,7 @@ impl Words {
                 let space = if option.is_empty() { "" } else { " " };
                 format!("{space}{option} {old} → {new}")
             }
-            _ => change.said_of(""),
+            _ => change.display_for(""),
         };
         let note = change.instead.as_ref();
         let effect = note.map_or_default(|note| format!("; {note}"));
@@ -334,7 +335,7 @@ impl Words {
             difference,
             effect,
         } = self;
-        format!("{kind}{names}{difference}{}{effect}", places(changes))
+        format!("{kind}{names}{difference}{}{effect}", locations(changes))
     }
 }
 
@@ -349,15 +350,15 @@ pub(super) fn kind_and_name(subject: &Subject) -> (&'static str, &str) {
 }
 
 /// ` (spec/lib.rs:12, 40)`; empty for values that were removed.
-fn places(changes: &[&Change]) -> String {
-    const MOST: usize = 8;
+fn locations(changes: &[&Change]) -> String {
+    const MAX_LISTED: usize = 8;
     let mut files: BTreeMap<&str, BTreeSet<u32>> = BTreeMap::new();
     for origin in changes.iter().filter_map(|change| change.origin.as_ref()) {
         files.entry(&origin.file).or_default().insert(origin.line);
     }
     let places = files.iter().map(|(file, lines)| {
-        let first = Vec::from_iter(lines.iter().take(MOST).map(u32::to_string)).join(", ");
-        match lines.len().saturating_sub(MOST) {
+        let first = Vec::from_iter(lines.iter().take(MAX_LISTED).map(u32::to_string)).join(", ");
+        match lines.len().saturating_sub(MAX_LISTED) {
             0 => format!("{file}:{first}"),
             more => format!("{file}:{first} and {more} more"),
         }
@@ -399,9 +400,9 @@ impl ClusterReport {
 }
 
 /// Whether a port no longer admits a network outside the cluster: `allows postgresql from 172.22.9.0/24` is gone.
-fn shuts_out(change: &guarantees::Change) -> bool {
-    let gone = change.old.as_deref().filter(|_| change.new.is_none());
-    let source = gone.and_then(|line| line.strip_prefix("allows ")?.split_once(" from "));
+fn revokes_access(change: &guarantees::Change) -> bool {
+    let removed = change.old.as_deref().filter(|_| change.new.is_none());
+    let source = removed.and_then(|line| line.strip_prefix("allows ")?.split_once(" from "));
     let is_network = |source: &str| source.starts_with("anyone") || source.contains('/');
     !change.subject.contains('/') && source.is_some_and(|(_, source)| is_network(source))
 }

@@ -9,8 +9,8 @@ use lurus_spec::prelude::{
 
 use super::*;
 use crate::changes::dedup::edits;
-use crate::fixture::template::{TEMPLATE, edited, placed};
-use crate::repo::sync::Before;
+use crate::fixture::template::{TEMPLATE, edited, on_hosts};
+use crate::repo::sync::Baseline;
 
 const HOSTS: [(&str, u8); 4] = [
     ("node-1", 11),
@@ -45,7 +45,7 @@ fn comment(old: &Description, new: &Description, hand_edited: Option<&str>) -> S
         }
         (path.clone(), text.into_bytes(), file.executable)
     });
-    let comparison = Before::committed(files)
+    let comparison = Baseline::committed(files)
         .compared(&tree, &new.scope)
         .unwrap();
     let report = Report::of(
@@ -67,13 +67,14 @@ fn check(comment: &str, once: &[&str], never: &[&str]) {
     let missing = once
         .iter()
         .filter(|text| comment.matches(**text).count() != 1);
-    let wrong = Vec::from_iter(missing.chain(never.iter().filter(|text| comment.contains(**text))));
-    assert!(wrong.is_empty(), "{wrong:#?}");
+    let problems =
+        Vec::from_iter(missing.chain(never.iter().filter(|text| comment.contains(**text))));
+    assert!(problems.is_empty(), "{problems:#?}");
 }
 
 #[test]
 fn a_release_is_one_change_and_is_not_blamed_for_a_hand_edit() {
-    let [old, new] = [1, 2].map(|release| placed(&HOSTS[..3], release));
+    let [old, new] = [1, 2].map(|release| on_hosts(&HOSTS[..3], release));
     let once = [
         "image web example.com/web:1.0.0 → example.com/web:2.0.0",
         "# docker-compose.yml, changed for web-1..web-3 of shop\n",
@@ -122,7 +123,7 @@ fn a_change_on_two_hundred_hosts_stands_once() {
 
 #[test]
 fn a_new_host_comes_with_its_settings_and_without_its_files() {
-    let text = comment(&placed(&HOSTS[..3], 1), &placed(&HOSTS, 1), None);
+    let text = comment(&on_hosts(&HOSTS[..3], 1), &on_hosts(&HOSTS, 1), None);
     check(
         &text,
         &["host node-4 address[lan] = 10.0.0.14", " on: node-4 added"],
@@ -225,7 +226,7 @@ fn report(clusters: &[&str], values: &[(&str, &str)]) -> Report {
     });
     Report {
         clusters: clusters.collect(),
-        prices: vec![Price {
+        costs: vec![TargetCost {
             place: "a".to_owned(),
             lines: Ok(Vec::new()),
         }],
@@ -260,7 +261,7 @@ fn text_of_a_description_stays_text() {
 #[test]
 fn what_is_cut_is_counted_and_is_never_a_risk() {
     let mut values = Vec::from_iter((1..3_000).map(|number| format!("ä{number}")));
-    values.insert(0, "ä".repeat(LONGEST_COMMENT));
+    values.insert(0, "ä".repeat(MAX_COMMENT_BYTES));
     let mut report = report(
         &["a"],
         &Vec::from_iter(values.iter().map(|value| ("web", value.as_str()))),
@@ -272,7 +273,7 @@ fn what_is_cut_is_counted_and_is_never_a_risk() {
         let text = report.comment(&[], None);
         assert_eq!(text.matches("allows port").count(), risks);
         assert_eq!(report.overview().matches("allows port").count(), risks);
-        assert_eq!(text.len() > LONGEST_COMMENT, risks == 2_000);
+        assert_eq!(text.len() > MAX_COMMENT_BYTES, risks == 2_000);
         let cut = values.len() - text.matches("env[A]").count();
         assert!(
             text.contains(&format!(" {cut} lines of settings")),

@@ -5,8 +5,8 @@ use anstyle::Style;
 use super::Report;
 use super::sections::Section;
 use crate::changes::dedup::{Class, Edit, programs};
-use crate::changes::impact::{Overview, Price, fits};
-use crate::system::terminal::{ERROR, GOOD, HEADING, count};
+use crate::changes::impact::{Overview, TargetCost, fits};
+use crate::system::terminal::{ERROR, HEADING, SUCCESS, count};
 
 impl Report {
     /// Everything but the changed lines.
@@ -22,7 +22,7 @@ impl Report {
                 cluster.file_counts()
             );
         }
-        out.extend(self.prices.iter().map(Price::text));
+        out.extend(self.costs.iter().map(TargetCost::text));
         out + &self.orders
     }
 
@@ -31,15 +31,15 @@ impl Report {
         let risks = printed(&self.risks(), ERROR, usize::MAX)
             + &printed(&self.user_impact(), HEADING, usize::MAX);
         let causes = self.causes();
-        let steps = Overview::of(&self.prices, &self.fresh);
+        let steps = Overview::of(&self.costs, &self.fresh);
         // The steps of an order are indented, and its warnings are not.
         let orders = self.orders.lines().filter(|line| !line.starts_with(' '));
         let orders: String = orders
             .map(|line| line.replace(" in this order,", "") + "\n")
             .collect();
-        let text = |most: usize| {
-            let causes = printed(&causes, HEADING, 2 * most - 1);
-            format!("{risks}{causes}{}{orders}", steps.shortened(most))
+        let text = |max: usize| {
+            let causes = printed(&causes, HEADING, 2 * max - 1);
+            format!("{risks}{causes}{}{orders}", steps.shortened(max))
         };
         let mut texts = (2..=8).rev().map(text);
         texts.find(|text| fits(text)).unwrap_or_else(|| text(1))
@@ -47,12 +47,12 @@ impl Report {
 
     /// The distinct changes, and then the [text](Self::text).
     pub(crate) fn text_with(&self, edits: &[Edit]) -> String {
-        let shown = edits.iter().filter(|edit| edit.class != Class::Program);
+        let visible = edits.iter().filter(|edit| edit.class != Class::Program);
         let mut out = String::new();
-        for line in shown.flat_map(Edit::lines).chain(programs(edits)) {
+        for line in visible.flat_map(Edit::lines).chain(programs(edits)) {
             let style = match line.chars().next() {
                 Some('#') => HEADING,
-                Some('+') => GOOD,
+                Some('+') => SUCCESS,
                 Some('-') => ERROR,
                 Some(_) | None => Style::new(),
             };
@@ -63,15 +63,15 @@ impl Report {
 }
 
 /// The sections, each with at most so many lines.
-fn printed(sections: &[Section], style: Style, most: usize) -> String {
+fn printed(sections: &[Section], style: Style, max: usize) -> String {
     let mut out = String::new();
     for Section { title, lines } in sections {
         out += &format!("{style}{title}{style:#}");
-        if lines.len() > most {
-            out += &format!(" ({most} of {})", count(lines.len(), "line"));
+        if lines.len() > max {
+            out += &format!(" ({max} of {})", count(lines.len(), "line"));
         }
         out.push('\n');
-        out.extend(lines.iter().take(most).map(|line| format!("    {line}\n")));
+        out.extend(lines.iter().take(max).map(|line| format!("    {line}\n")));
     }
     out
 }

@@ -18,7 +18,7 @@ use crate::Spec;
 use crate::backend::shell::{FUNCTIONS, Shell};
 use crate::observe::Observer;
 use crate::observe::drift;
-use crate::observe::health::Vitals;
+use crate::observe::health::HealthReport;
 use crate::operations::rollout::{Extent, Options, Pass, Rollout};
 use crate::repo::change::Change;
 use crate::repo::commit::Checkout;
@@ -26,7 +26,7 @@ use crate::repo::description::{self, Warnings};
 use crate::repo::sync::{Mode, Scope, sync};
 use crate::repo::workspace::Workspace;
 use crate::run::Consent;
-use crate::secrets::{self, Absent, keep, provided};
+use crate::secrets::{self, MissingPolicy, provided, reconcile};
 use crate::system::images::SavedImages;
 use crate::system::outcome::Failure;
 use crate::system::target::On;
@@ -95,7 +95,7 @@ impl Files {
     /// The machine refuses it.
     pub fn write(&self, compiled: &Compiled) -> Result<Utf8PathBuf, Refusal> {
         let Workspace { generated, .. } = &self.0;
-        sync(&compiled.tree, generated, &Scope::Whole, Mode::Write)
+        sync(&compiled.tree, generated, &Scope::All, Mode::Write)
             .map_err(|error| Refusal(error.into()))?;
         Ok(generated.join(compiled.name.as_str()))
     }
@@ -115,7 +115,9 @@ impl Files {
                 }
             }
             let mut scopes = secrets::Scope::all(compiled).into_iter();
-            scopes.try_for_each(|scope| keep(&self.0, compiled, scope, Absent::MadeUp).map(drop))
+            scopes.try_for_each(|scope| {
+                reconcile(&self.0, compiled, scope, MissingPolicy::Placeholder).map(drop)
+            })
         };
         filled().map_err(Refusal)
     }
@@ -159,7 +161,7 @@ impl Files {
             shell: &shell,
             images: &SavedImages::default(),
             without: &[],
-            patience: None,
+            timeout: None,
             skips_migrations: false,
             pass: &Pass::default(),
         };
@@ -171,7 +173,7 @@ impl Files {
             from: None,
             rolls_back: false,
             starts_empty: true,
-            extent: Extent::Whole,
+            extent: Extent::Full,
         };
         rollout.run(&options, &plan_of).map_err(Refusal)
     }
@@ -190,12 +192,12 @@ impl Files {
         };
         let (mut observed, drift) =
             drift::find(&self.0, &compiled, On::Hosts, &shell).map_err(Refusal)?;
-        let vitals = Vitals::ask(
+        let vitals = HealthReport::ask(
             &Observer::new(plan, On::Hosts, &shell),
             &mut observed,
             Vec::new(),
         );
-        let mut causes = drift.silent;
+        let mut causes = drift.unreachable;
         causes.extend(vitals.causes(&[&causes[..], &drift.findings].concat()));
         causes.extend(
             drift
@@ -205,7 +207,7 @@ impl Files {
         );
         Ok(causes
             .into_iter()
-            .map(|one| one.says)
+            .map(|one| one.message)
             .chain(vitals.alerts())
             .collect())
     }

@@ -7,11 +7,11 @@ use lurus_spec::Compiled;
 use lurus_spec::literal::Name;
 
 use super::{Arguments, section};
-use crate::changes::danger::{Consents, Endangered, Term};
+use crate::changes::danger::{ClusterDangers, Consents, DangerKey};
 use crate::repo::description::Description;
 use crate::repo::workspace::Workspace;
 use crate::system::outcome::Failure;
-use crate::system::terminal::{GOOD, WARNING};
+use crate::system::terminal::{SUCCESS, WARNING};
 
 /// The name of the folder of consents for `--change`; `None` without that option.
 pub(super) fn cluster_of_changes(
@@ -25,7 +25,7 @@ pub(super) fn cluster_of_changes(
     let mut all = description.compiled.iter();
     let described = all.find(|compiled| names == [compiled.name.as_str()]);
     let removed = match (names, &arguments.change[..]) {
-        ([name], [Term::Abandoned]) if name.parse::<Name>().is_ok() => Some(name.as_str()),
+        ([name], [DangerKey::Abandoned]) if name.parse::<Name>().is_ok() => Some(name.as_str()),
         _ => None,
     };
     match described.map(Compiled::known_as).or(removed) {
@@ -39,7 +39,7 @@ pub(super) fn cluster_of_changes(
 pub(super) fn record(
     workspace: &Workspace,
     arguments: &Arguments,
-    endangered: &[Endangered],
+    endangered: &[ClusterDangers],
     named: Option<&str>,
 ) -> Result<String, Failure> {
     let folder = Consents::folder(&workspace.generated);
@@ -48,19 +48,19 @@ pub(super) fn record(
         .as_deref()
         .filter(|text| !text.trim().is_empty());
     let (mut files, mut allowed, mut notes) = (Vec::new(), Vec::new(), BTreeSet::new());
-    for own in endangered {
+    for candidate in endangered {
         let mut terms = BTreeSet::new();
-        for danger in &own.dangers {
+        for danger in &candidate.dangers {
             terms.extend(danger.terms.iter().cloned());
             allowed.push(danger.text.clone());
             notes.extend(danger.advice.clone());
             notes.extend(danger.obstacle.iter().map(ToString::to_string));
         }
-        notes.extend(own.cautions.iter().cloned());
+        notes.extend(candidate.cautions.iter().cloned());
         files.extend(Consents::write(
-            &folder.join(&own.known_as),
+            &folder.join(&candidate.known_as),
             &terms,
-            &own.causes,
+            &candidate.causes,
             reason,
         )?);
     }
@@ -74,8 +74,8 @@ pub(super) fn record(
         text += &format!("{WARNING}note:{WARNING:#} {note}\n");
     }
     for file in &files {
-        let file = workspace.shown(file);
-        text += &format!("{GOOD}recorded:{GOOD:#} {file}; commit it with the change\n");
+        let file = workspace.display_path(file);
+        text += &format!("{SUCCESS}recorded:{SUCCESS:#} {file}; commit it with the change\n");
     }
     Ok(text)
 }
@@ -89,11 +89,11 @@ pub(super) fn withdraw(
     for file in description
         .compiled
         .iter()
-        .flat_map(|own| consents.obsolete(own))
+        .flat_map(|compiled_cluster| consents.obsolete(compiled_cluster))
     {
         fs::remove_file(&file)?;
-        let file = workspace.shown(&file);
-        text += &format!("{GOOD}withdrawn:{GOOD:#} {file}, because its change was undone\n");
+        let file = workspace.display_path(&file);
+        text += &format!("{SUCCESS}withdrawn:{SUCCESS:#} {file}, because its change was undone\n");
     }
     Ok(text)
 }

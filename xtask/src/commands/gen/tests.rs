@@ -9,7 +9,7 @@ use lurus_spec::targets::local::Local;
 use super::*;
 use crate::Spec;
 use crate::fixture::{cluster, clusters};
-use crate::secrets::{self, Absent, keep};
+use crate::secrets::{self, MissingPolicy, reconcile};
 
 const SHOP: fn() -> Vec<Cluster> = || vec![cluster("shop")];
 const STORE: fn() -> Vec<Cluster> = || vec![cluster("store")];
@@ -17,12 +17,12 @@ const STORE_FORMERLY_SHOP: fn() -> Vec<Cluster> = || vec![cluster("store").forme
 const MARKET_FORMERLY_STORE: fn() -> Vec<Cluster> = || vec![cluster("market").formerly("store")];
 
 /// A directory for generated files, and a description that is compiled into it.
-struct Place {
+struct Fixture {
     generated: Utf8PathBuf,
     _root: tempfile::TempDir,
 }
 
-impl Place {
+impl Fixture {
     fn new() -> Self {
         let root = tempfile::tempdir().unwrap();
         Self {
@@ -55,10 +55,13 @@ impl Place {
         let workspace = self.workspace(clusters);
         let description = description::compiled(&workspace, None, Warnings::Hidden).unwrap();
         let foreseen = foresee(&workspace, &description, &description.tree(), None).unwrap();
-        let Known::Danger(dangers) = foreseen.0 else {
+        let WriteEffect::Danger(dangers) = foreseen.0 else {
             return String::new();
         };
-        let report = dangers.into_iter().flat_map(|own| own.findings).collect();
+        let report = dangers
+            .into_iter()
+            .flat_map(|danger| danger.findings)
+            .collect();
         lurus_spec::report::render(&report, &|_| None, Style::Plain)
     }
 
@@ -75,7 +78,7 @@ impl Place {
 
 #[test]
 fn examples_that_never_ran_go_in_one_command() {
-    let place = Place::new();
+    let place = Fixture::new();
     place.r#gen(clusters, None);
     assert_eq!(place.r#gen(Vec::new, None), Verdict::Findings);
     let both = ["minimal", "recommended"];
@@ -90,7 +93,7 @@ fn the_runbook_for_a_lost_site_gets_rid_of_a_storage_class() {
         let production = shop::clusters().remove(0).target("k3s");
         production.without_target("local")
     }
-    let place = Place::new();
+    let place = Fixture::new();
     place.r#gen(|| vec![on_k3s().storage_class("local-path")], None);
     let runbook = || place.read("shop/book/k3s/components/backups.md").unwrap();
     let advice = runbook();
@@ -108,7 +111,7 @@ fn the_runbook_for_a_lost_site_gets_rid_of_a_storage_class() {
 #[test]
 fn a_host_that_lacks_memory_points_at_the_edit() {
     use lurus_spec::prelude::{HostRef, ImageRef, Service};
-    let place = Place::new();
+    let place = Fixture::new();
     place.r#gen(shop::clusters, None);
     let mut shop = shop::clusters().remove(0);
     // The larger limits of the stores are not the cause.
@@ -117,11 +120,11 @@ fn a_host_that_lacks_memory_points_at_the_edit() {
         shop.add(service.user(1000).memory("300MiB"));
     }
     let clusters = [shop];
-    let judged = description::judge_in(&place.workspace(shop::clusters), &clusters);
-    let finding = judged[0]
+    let validated = description::check_and_compile_in(&place.workspace(shop::clusters), &clusters);
+    let finding = validated[0]
         .1
         .iter()
-        .find(|own| own.title.contains("more memory"))
+        .find(|candidate| candidate.title.contains("more memory"))
         .unwrap();
     assert!(
         finding
@@ -135,7 +138,7 @@ fn a_host_that_lacks_memory_points_at_the_edit() {
 
 #[test]
 fn a_renamed_cluster_finds_its_passwords() {
-    let place = Place::new();
+    let place = Fixture::new();
     let workspace = place.workspace(STORE_FORMERLY_SHOP);
     let description = description::compiled(&workspace, None, Warnings::Hidden).unwrap();
     let compiled = &description.compiled[0];
@@ -145,11 +148,11 @@ fn a_renamed_cluster_finds_its_passwords() {
     // Git created the new folder, and left the ignored files in the old one.
     place.put("shop/.env", &format!("{name}={value}\n"));
     // Certificates are created after that, by a program that is not built for this test.
-    let _ = keep(
+    let _ = reconcile(
         &workspace,
         compiled,
         secrets::Scope::Deployed,
-        Absent::Named,
+        MissingPolicy::Named,
     );
     let store = place.read("store/.env").unwrap();
     assert!(store.contains(&format!("{name}={value}\n")), "{store}");
@@ -157,16 +160,19 @@ fn a_renamed_cluster_finds_its_passwords() {
 
 #[test]
 fn another_name_leaves_no_data_behind_unasked() {
-    let place = Place::new();
+    let place = Fixture::new();
     assert_eq!(place.r#gen(SHOP, None), Verdict::Fine);
-    let said = place.refusal(STORE);
+    let message = place.refusal(STORE);
     for expected in [
         "error: cluster shop is now called store and would start without its data\n",
         "src/fixture.rs:",
         "`Cluster::new(\"store\", …).formerly(\"shop\")`",
         "run `cargo xtask gen --allow-danger=shop`\n",
     ] {
-        assert!(said.contains(expected), "{expected} is not in:\n{said}");
+        assert!(
+            message.contains(expected),
+            "{expected} is not in:\n{message}"
+        );
     }
     assert_eq!(place.r#gen(STORE, None), Verdict::Findings);
     assert!(place.read("shop/settings.txt").is_some());
@@ -177,7 +183,7 @@ fn another_name_leaves_no_data_behind_unasked() {
 
 #[test]
 fn a_cluster_keeps_its_data_under_another_name() {
-    let place = Place::new();
+    let place = Fixture::new();
     place.r#gen(SHOP, None);
     let owned = ["shop/.env", "shop/local/.env", "shop/provided/site/tls.key"];
     owned.iter().for_each(|path| place.put(path, "A=secret\n"));
@@ -190,8 +196,8 @@ fn a_cluster_keeps_its_data_under_another_name() {
     let plan = &description.compiled[0].plans[Local.name()];
     let names = [&plan.cluster, &plan.folder].map(|name| name.as_str());
     assert_eq!(names, ["shop", "store"]);
-    let mut old = Before::in_directory(&tree, &place.generated).unwrap();
-    assert!(follow(&mut old, &description)[0].is_kept);
+    let mut old = Baseline::in_directory(&tree, &place.generated).unwrap();
+    assert!(follow(&mut old, &description)[0].keeps_name);
     let changed = old.compared(&tree, &description.scope).unwrap();
     for diff in &changed.diffs {
         let [before, after] = [&diff.before, &diff.after].map(|text| {
@@ -227,13 +233,13 @@ fn a_cluster_keeps_its_data_under_another_name() {
     assert_eq!(place.refusal(STORE_FORMERLY_SHOP), "");
 
     // The third name: the machines still use the first one.
-    let said = place.refusal(MARKET_FORMERLY_STORE);
-    assert!(said.contains(".formerly(\"shop\")`"), "{said}");
+    let message = place.refusal(MARKET_FORMERLY_STORE);
+    assert!(message.contains(".formerly(\"shop\")`"), "{message}");
 }
 
 #[test]
 fn files_that_count_as_edited_hide_no_danger() {
-    let place = Place::new();
+    let place = Fixture::new();
     place.r#gen(SHOP, None);
     fs_err::remove_file(place.generated.with_file_name(".generated.lock")).unwrap();
     assert!(

@@ -9,20 +9,20 @@ use crate::backend::registry;
 use crate::repo::pin_file::{PATH, PinFile};
 use crate::repo::workspace::Workspace;
 use crate::system::outcome::Failure;
-use crate::system::remote::few;
+use crate::system::remote::map_limited;
 
 /// Registries limit the rate of requests.
 const AT_ONCE: usize = 4;
 
 pub(super) fn run(workspace: &Workspace, clusters: &[Compiled]) -> Result<(), Failure> {
     let file = PinFile::read(workspace)?;
-    registry::must_have_buildx()?;
+    registry::ensure_buildx()?;
     let sources = sources(clusters);
     let entries = file.entries.iter();
     let entries: Vec<_> = entries
         .filter(|entry| sources.contains_key(&entry.image))
         .collect();
-    let answers = few(AT_ONCE, &entries, |entry| {
+    let answers = map_limited(AT_ONCE, &entries, |entry| {
         let each = sources[&entry.image].iter();
         let each = each.map(|source| registry::pinned(&entry.image, source));
         let mut found = each.collect::<Result<BTreeSet<Image>, String>>()?;

@@ -69,10 +69,10 @@ fn destination(to: &Mirror, image: &Image, pin: &str) -> Result<Image, Failure> 
 
 /// Returns the image with its digest.
 fn push(image: &Image, build: &Build, platforms: &str) -> Result<Image, Failure> {
-    registry::must_have_buildx()?;
+    registry::ensure_buildx()?;
     eprint(&format!("building {image} for {platforms}\n"));
     let context = tempfile::tempdir()?;
-    fs::write(context.path().join("Dockerfile"), &build.recipe)?;
+    fs::write(context.path().join("Dockerfile"), &build.dockerfile)?;
     let mut docker = Command::new("docker");
     // Cached layers would lack Debian's security updates.
     docker.args([

@@ -7,7 +7,7 @@ use crate::system::remote::Root;
 
 pub(super) fn line(host: &str, tag: &str, since: Timestamp, follow: bool) -> String {
     let since = format!("--since=@{}", since.as_second().max(0));
-    let mut words = vec![
+    let mut args = vec![
         "journalctl",
         "--quiet",
         "--all",
@@ -19,9 +19,9 @@ pub(super) fn line(host: &str, tag: &str, since: Timestamp, follow: bool) -> Str
     ];
     if follow {
         // Without `--merge`, it would keep to the current boot.
-        words.extend(["--follow", "--no-tail", "--merge"]);
+        args.extend(["--follow", "--no-tail", "--merge"]);
     }
-    Root(host).run(&words)
+    Root(host).run(&args)
 }
 
 #[derive(Default)]

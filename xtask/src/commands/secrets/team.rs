@@ -97,11 +97,11 @@ pub(super) struct Cluster {
 }
 
 impl Verb {
-    pub(super) const WORDS: [&str; 4] = ["seal", "add-reader", "remove-reader", "set"];
+    pub(super) const NAMES: [&str; 4] = ["seal", "add-reader", "remove-reader", "set"];
 
     /// The verb as it is typed, and the cluster after it.
     fn parts(&self) -> (&'static str, &Cluster) {
-        let [seal, add, remove, set] = Self::WORDS;
+        let [seal, add, remove, set] = Self::NAMES;
         match self {
             Self::Seal { of, .. } => (seal, of),
             Self::AddReader { of, .. } => (add, of),

@@ -5,7 +5,8 @@ use lurus_spec::targets::k3s::secret_manifests;
 
 use crate::repo::workspace::Workspace;
 use crate::secrets::{
-    Scope, compiled, must_be_copied, must_be_deployed, must_be_own, record, sealed, unfinished,
+    Scope, compiled, ensure_copied, ensure_deployed, ensure_same_secrets, record, sealed,
+    unfinished,
 };
 use crate::system::outcome::{Failure, Verdict};
 use crate::system::remote;
@@ -27,23 +28,23 @@ pub(super) fn run(workspace: &Workspace, cluster: &str) -> Result<Verdict, Failu
                 "the rotation of {name} is unfinished: first run `{command}`"
             )));
         }
-        must_be_own(workspace, compiled, Some(On::K3s))?;
+        ensure_same_secrets(workspace, compiled, Some(On::K3s))?;
         // The Secrets are made from the copies, which stay behind when a colleague's `.env` arrives.
-        must_be_deployed(workspace, compiled)?;
-        must_be_copied(workspace, compiled, On::K3s.name())?;
+        ensure_deployed(workspace, compiled)?;
+        ensure_copied(workspace, compiled, On::K3s.name())?;
         let folder = workspace.generated.join(cluster);
         for (file, line) in secret_manifests(plan, folder.as_str()) {
             let file = Utf8Path::new(&file);
-            let shown = workspace.shown(file);
+            let display_path = workspace.display_path(file);
             if !file.exists() {
                 return Err(Failure::Machine(format!(
-                    "{shown} is missing: first run `cargo xtask secrets {cluster}`"
+                    "{display_path} is missing: first run `cargo xtask secrets {cluster}`"
                 )));
             }
             // What `kubectl` says about a file that it cannot read may contain a value.
             let secret = remote::ask(&line).map_err(|_| {
                 Failure::Machine(format!(
-                    "`kubectl` is not installed, or cannot make a Secret of {shown}"
+                    "`kubectl` is not installed, or cannot make a Secret of {display_path}"
                 ))
             })?;
             text += &format!("---\n{}\n", secret.trim_end());

@@ -25,48 +25,48 @@ impl fmt::Display for Source {
 
 /// How a program ended.
 #[derive(Debug)]
-pub(super) enum End {
+pub(super) enum Termination {
     /// It exited without being stopped.
     Exited(ExitStatus, String),
     /// It printed the text that the case waits for, and was stopped.
-    Said,
+    Printed,
 }
 
-impl End {
+impl Termination {
     /// The first message of a program on the PATH that could not run at all; `None` if it ran.
     ///
     /// A launcher whose program is missing exits as a shell does: with 126 if the program cannot be run, and with 127 if it
     /// is not found (POSIX, `env`).
     pub(super) fn cannot_run(&self) -> Option<&str> {
         match self {
-            End::Exited(status, said) if matches!(status.code(), Some(126 | 127)) => {
+            Termination::Exited(status, said) if matches!(status.code(), Some(126 | 127)) => {
                 let mut lines = said.lines().map(str::trim);
                 let first = lines.find(|line| !line.is_empty());
                 Some(first.unwrap_or("it does not give a reason"))
             }
-            End::Exited(..) | End::Said => None,
+            Termination::Exited(..) | Termination::Printed => None,
         }
     }
 }
 
 /// A program that checks files.
-pub(super) struct Program {
+pub(super) struct Validator {
     /// The command, as the table shows it.
-    pub(super) judge: &'static str,
+    pub(super) label: &'static str,
     /// The programs that must be on the PATH if no image runs the check; empty if only the image of the service can.
     pub(super) programs: &'static [&'static str],
     /// What to install. If the program checks services, it completes the text "put … on the PATH".
-    pub(super) get: &'static str,
-    pub(super) rights: Rights,
+    pub(super) install_hint: &'static str,
+    pub(super) privileges: Privileges,
     pub(super) checks: Checks,
     /// Returns the command that runs the check, with the arguments that make the program check its files instead of serving.
-    pub(super) asks: fn(&Setting<'_>) -> Vec<String>,
+    pub(super) check_command: fn(&CheckPaths<'_>) -> Vec<String>,
     /// What that command reads from its standard input.
-    pub(super) input: fn(&Setting<'_>) -> Option<String>,
+    pub(super) input: fn(&CheckPaths<'_>) -> Option<String>,
     /// For a program that has no check of its own: it is started, and stopped as soon as it prints this text.
     pub(super) until: Option<&'static str>,
     /// Evaluates the end of the program; the error is the program's message.
-    pub(super) reads: fn(&Source, &End) -> Result<(), String>,
+    pub(super) reads: fn(&Source, &Termination) -> Result<(), String>,
 }
 
 /// What a program checks.
@@ -86,14 +86,14 @@ pub(super) enum Subject {
 
 /// The rights that a program needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Rights {
+pub(super) enum Privileges {
     Any,
     /// The rights of root, including administration of the network.
     Root,
 }
 
 /// The paths that a program uses during a check.
-pub(super) struct Setting<'a> {
+pub(super) struct CheckPaths<'a> {
     pub(super) case: &'a Case<'a>,
     pub(super) config: String,
     /// A directory that it may write to.
@@ -104,7 +104,7 @@ pub(super) struct Setting<'a> {
 
 /// One check by one program.
 pub(super) struct Case<'a> {
-    pub(super) by: &'static Program,
+    pub(super) by: &'static Validator,
     /// The checked file or service, as the table shows it.
     pub(super) artifact: String,
     /// The checked file, or the file that contains the checked command.

@@ -8,8 +8,8 @@ use std::time::{Duration, Instant};
 use camino::Utf8Path;
 use fs_err as fs;
 
-use super::case::{Case, End, Setting, Source};
-use super::locate::Places;
+use super::case::{Case, CheckPaths, Source, Termination};
+use super::locate::AvailablePrograms;
 use super::service::Service;
 
 /// The time limit of a check. Most take a second; the tests of a hundred alerts may take minutes on a small, busy machine.
@@ -18,7 +18,11 @@ const LIMIT: Duration = Duration::from_secs(900);
 const GLANCE: Duration = Duration::from_millis(20);
 
 /// Runs a check. It fails if the program cannot be started, or does not end in time.
-pub(super) fn run(case: &Case, source: &Source, places: &Places) -> Result<End, String> {
+pub(super) fn run(
+    case: &Case,
+    source: &Source,
+    places: &AvailablePrograms,
+) -> Result<Termination, String> {
     static NUMBER: AtomicU32 = AtomicU32::new(0);
     let number = NUMBER.fetch_add(1, Ordering::Relaxed);
     let scratch = places.scratch().join(number.to_string());
@@ -35,7 +39,7 @@ pub(super) fn run(case: &Case, source: &Source, places: &Places) -> Result<End, 
         .spawn()
         .map_err(|error| format!("cannot start {name}: {error}"))?;
     let end = watch(&mut child, case.by.until, &words).map_err(text)?;
-    if !matches!(end, Some(End::Exited(..))) {
+    if !matches!(end, Some(Termination::Exited(..))) {
         stop(&mut child, source, &container);
     }
     end.ok_or_else(|| {
@@ -48,18 +52,18 @@ pub(super) fn run(case: &Case, source: &Source, places: &Places) -> Result<End, 
 fn watch(
     child: &mut Child,
     until: Option<&str>,
-    words: &Utf8Path,
-) -> Result<Option<End>, std::io::Error> {
-    let read = || fs::read(words).map(|bytes| String::from_utf8_lossy_owned(bytes));
+    output_file: &Utf8Path,
+) -> Result<Option<Termination>, std::io::Error> {
+    let read = || fs::read(output_file).map(|bytes| String::from_utf8_lossy_owned(bytes));
     let start = Instant::now();
     while start.elapsed() < LIMIT {
         if let Some(until) = until
             && read()?.contains(until)
         {
-            return Ok(Some(End::Said));
+            return Ok(Some(Termination::Printed));
         }
         if let Some(status) = child.try_wait()? {
-            return Ok(Some(End::Exited(status, read()?)));
+            return Ok(Some(Termination::Exited(status, read()?)));
         }
         std::thread::sleep(GLANCE);
     }
@@ -80,7 +84,7 @@ fn stop(child: &mut Child, source: &Source, container: &str) {
 fn command(
     case: &Case,
     source: &Source,
-    places: &Places,
+    places: &AvailablePrograms,
     scratch: &Utf8Path,
     container: &str,
 ) -> Result<Command, std::io::Error> {
@@ -89,13 +93,13 @@ fn command(
         Source::Image(_) => (case.inside.clone().unwrap_or_default(), "/tmp".into()),
         Source::Path => (case.file.to_string(), scratch.to_owned()),
     };
-    let setting = Setting {
+    let setting = CheckPaths {
         case,
         config,
         scratch,
         env_file: places.env_file(),
     };
-    let words = (case.by.asks)(&setting);
+    let words = (case.by.check_command)(&setting);
     fs::write(&input, (case.by.input)(&setting).unwrap_or_default())?;
     let mut command = match (source, case.service) {
         (Source::Image(image), Some(service)) => in_image(service, image, &words, container),
@@ -111,7 +115,7 @@ fn command(
 }
 
 /// Runs the service's container as compose would, but with another command, without a network and read-only.
-fn in_image(service: &Service, image: &str, words: &[String], container: &str) -> Command {
+fn in_image(service: &Service, image: &str, args: &[String], container: &str) -> Command {
     let mut command = Command::new("docker");
     command.args(["run", "--rm", "-i", "--pull", "never", "--name", container]);
     command.args(["--network", "none", "--read-only", "--tmpfs", "/tmp"]);
@@ -131,7 +135,7 @@ fn in_image(service: &Service, image: &str, words: &[String], container: &str) -
     if let Some(user) = &service.user {
         command.arg(format!("--user={user}"));
     }
-    command.arg(format!("--entrypoint={}", words[0]));
-    command.arg(image).args(&words[1..]);
+    command.arg(format!("--entrypoint={}", args[0]));
+    command.arg(image).args(&args[1..]);
     command
 }

@@ -8,14 +8,14 @@ use camino::{Utf8Path, Utf8PathBuf};
 use fs_err as fs;
 use tempfile::TempDir;
 
-use super::case::{Case, Rights, Source};
-use super::service::{Project, Service, made_up};
+use super::case::{Case, Privileges, Source};
+use super::service::{Project, Service, placeholder_value};
 use crate::backend::docker::succeeds;
 use crate::system::outcome::Failure;
 use crate::system::terminal::eprint;
 
 /// The images and programs on this machine.
-pub(super) struct Places {
+pub(super) struct AvailablePrograms {
     /// The images that the engine has; `None` without an engine.
     images: Option<BTreeSet<String>>,
     /// Whether `docker compose` is installed, with or without an engine.
@@ -27,9 +27,9 @@ pub(super) struct Places {
     scratch: TempDir,
 }
 
-impl Places {
+impl AvailablePrograms {
     /// Finds out which images of these projects the engine has.
-    pub(super) fn look(projects: &[Project]) -> Result<Places, Failure> {
+    pub(super) fn inspect(projects: &[Project]) -> Result<AvailablePrograms, Failure> {
         let scratch = tempfile::Builder::new().prefix("lurus-verify-").tempdir()?;
         if Utf8Path::from_path(scratch.path()).is_none() {
             return Err(Failure::Machine(format!(
@@ -42,7 +42,7 @@ impl Places {
         let mut images: BTreeSet<String> = images.collect();
         images.retain(|image| has_engine && succeeds(&["image", "inspect", image]));
         let path = std::env::var_os("PATH").unwrap_or_default();
-        let places = Places {
+        let places = AvailablePrograms {
             images: has_engine.then_some(images),
             has_compose: succeeds(&["compose", "version"]),
             path: std::env::split_paths(&path).collect(),
@@ -53,7 +53,7 @@ impl Places {
         let names: BTreeSet<&String> = names.collect();
         let lines = names
             .iter()
-            .map(|name| format!("{name}={}\n", made_up(name)));
+            .map(|name| format!("{name}={}\n", placeholder_value(name)));
         fs::write(places.env_file(), lines.collect::<String>())?;
         Ok(places)
     }
@@ -62,7 +62,7 @@ impl Places {
     pub(super) fn fetch(&mut self, projects: &[Project]) -> Result<(), Failure> {
         let Some(images) = &mut self.images else {
             return Err(Failure::Machine(format!(
-                "Docker does not answer: {ENGINE}"
+                "Docker does not answer: {DOCKER}"
             )));
         };
         let mut tried = BTreeSet::new();
@@ -106,9 +106,9 @@ impl Places {
         let judges_outside = !case.by.programs.is_empty() && missing.is_none();
         // A plugin of docker is not on the PATH itself.
         if judges_outside && (case.by.programs != ["docker"] || self.has_compose) {
-            return match case.by.rights {
-                Rights::Root if !self.is_root => Err(ROOT.to_owned()),
-                Rights::Any | Rights::Root => Ok(Source::Path),
+            return match case.by.privileges {
+                Privileges::Root if !self.is_root => Err(ROOT.to_owned()),
+                Privileges::Any | Privileges::Root => Ok(Source::Path),
             };
         }
         Err(self.instead(case))
@@ -117,17 +117,17 @@ impl Places {
     /// How to get a program for this case.
     pub(super) fn instead(&self, case: &Case) -> String {
         let Some(service) = case.service else {
-            return case.by.get.to_owned();
+            return case.by.install_hint.to_owned();
         };
         let fetch = format!("`cargo xtask verify --fetch` for {}", service.image);
         let fetch = match &self.images {
-            None => format!("{ENGINE}, then {fetch}"),
+            None => format!("{DOCKER}, then {fetch}"),
             Some(_) => fetch,
         };
         if case.by.programs.is_empty() {
             return fetch;
         }
-        format!("{fetch}, or put {} on the PATH", case.by.get)
+        format!("{fetch}, or put {} on the PATH", case.by.install_hint)
     }
 
     fn on_path(&self, program: &str) -> bool {
@@ -144,7 +144,7 @@ impl Places {
     }
 }
 
-const ENGINE: &str =
+const DOCKER: &str =
     "install and start Docker with Compose v2 (https://docs.docker.com/engine/install/)";
 
 const ROOT: &str =

@@ -103,10 +103,10 @@ impl Service {
 
     /// The value of one of these flags in the command: `-f VALUE` or `--file=VALUE`.
     pub(super) fn flag(&self, flags: &[&str]) -> Option<&str> {
-        let mut words = self.command.iter();
-        while let Some(word) = words.next() {
+        let mut args = self.command.iter();
+        while let Some(word) = args.next() {
             if flags.contains(&word.as_str()) {
-                return words.next().map(String::as_str);
+                return args.next().map(String::as_str);
             }
             if let Some((flag, value)) = word.split_once('=')
                 && flags.contains(&flag)
@@ -136,7 +136,7 @@ impl Service {
 
 /// The made-up value of a variable. Each variable has a different value, because some programs refuse equal ones. The value
 /// needs no quoting in URLs and configurations.
-pub(super) fn made_up(variable: &str) -> String {
+pub(super) fn placeholder_value(variable: &str) -> String {
     format!("made-up.{variable}")
 }
 
@@ -177,7 +177,7 @@ fn filled(text: &str) -> String {
         .map(|piece| match piece {
             Piece::Text(text) => text.to_owned(),
             Piece::Dollar => "$".to_owned(),
-            Piece::Variable(name) => made_up(name),
+            Piece::Variable(name) => placeholder_value(name),
         })
         .collect()
 }

@@ -23,17 +23,17 @@ use camino::{Utf8Path, Utf8PathBuf};
 use fs_err as fs;
 use lurus_spec::targets::compose::is_compose_file;
 
-use super::case::{Case, Checks, End, Program, Rights, Subject};
+use super::case::{Case, Checks, Privileges, Subject, Termination, Validator};
 use super::service::Project;
 
-static PROGRAMS: [Program; 22] = [
+static PROGRAMS: [Validator; 22] = [
     COMPOSE,
     SCHEMA,
     SHELL,
     INVENTORY,
     manifest::OBJECTS,
     manifest::KUSTOMIZATION,
-    host::PACKET_FILTER,
+    host::FIREWALL,
     host::ADDRESS,
     host::UNIT,
     caddy::PROGRAM,
@@ -52,76 +52,76 @@ static PROGRAMS: [Program; 22] = [
 ];
 
 /// What most programs have in common: they need no rights, end by themselves, and exit with 0 if they accept the file.
-const PLAIN: Program = Program {
-    judge: "",
+const DEFAULTS: Validator = Validator {
+    label: "",
     programs: &[],
-    get: "",
-    rights: Rights::Any,
+    install_hint: "",
+    privileges: Privileges::Any,
     checks: Checks::Files(|_| false),
-    asks: |_| Vec::new(),
+    check_command: |_| Vec::new(),
     input: |_| None,
     until: None,
     reads: |_, end| succeeded(end),
 };
 
-const COMPOSE: Program = Program {
-    judge: "docker compose config",
+const COMPOSE: Validator = Validator {
+    label: "docker compose config",
     programs: &["docker"],
-    get: "Compose v2 for the docker command (https://docs.docker.com/compose/install/)",
+    install_hint: "Compose v2 for the docker command (https://docs.docker.com/compose/install/)",
     checks: Checks::Files(|file| is_compose_file(file.as_str())),
-    asks: |setting| {
+    check_command: |setting| {
         let env_file = setting.env_file.as_str();
-        words(&["docker", "compose", "--env-file", env_file, "-f"])
-            .chain(words(&[&setting.config, "config", "--quiet"]))
+        to_strings(&["docker", "compose", "--env-file", env_file, "-f"])
+            .chain(to_strings(&[&setting.config, "config", "--quiet"]))
             .collect()
     },
     // Compose only warns about a variable that has no value.
-    reads: |_, end| silent(end),
-    ..PLAIN
+    reads: |_, end| expect_no_output(end),
+    ..DEFAULTS
 };
 
-const SCHEMA: Program = Program {
-    judge: "check-jsonschema",
+const SCHEMA: Validator = Validator {
+    label: "check-jsonschema",
     programs: &["check-jsonschema"],
-    get: "pip install check-jsonschema",
+    install_hint: "pip install check-jsonschema",
     checks: Checks::Files(|file| is_compose_file(file.as_str())),
-    asks: |setting| {
-        words(&["check-jsonschema", "--builtin-schema"])
-            .chain(words(&["vendor.compose-spec", &setting.config]))
+    check_command: |setting| {
+        to_strings(&["check-jsonschema", "--builtin-schema"])
+            .chain(to_strings(&["vendor.compose-spec", &setting.config]))
             .collect()
     },
-    ..PLAIN
+    ..DEFAULTS
 };
 
-const SHELL: Program = Program {
-    judge: "sh -n",
+const SHELL: Validator = Validator {
+    label: "sh -n",
     programs: &["sh"],
-    get: "a POSIX shell as sh on the PATH",
+    install_hint: "a POSIX shell as sh on the PATH",
     checks: Checks::Files(|file| file.extension() == Some("sh")),
-    asks: |setting| words(&["sh", "-n", &setting.config]).collect(),
-    ..PLAIN
+    check_command: |setting| to_strings(&["sh", "-n", &setting.config]).collect(),
+    ..DEFAULTS
 };
 
-const INVENTORY: Program = Program {
-    judge: "ansible-inventory --list",
+const INVENTORY: Validator = Validator {
+    label: "ansible-inventory --list",
     programs: &["ansible-inventory"],
-    get: "pip install ansible-core",
+    install_hint: "pip install ansible-core",
     checks: Checks::Files(|file| file.file_name() == Some("inventory.yml")),
     // By default it only warns about a file that it cannot read.
-    asks: |setting| {
-        words(&["env", "ANSIBLE_INVENTORY_UNPARSED_FAILED=1"])
-            .chain(words(&["ansible-inventory", "--list", "-i"]))
+    check_command: |setting| {
+        to_strings(&["env", "ANSIBLE_INVENTORY_UNPARSED_FAILED=1"])
+            .chain(to_strings(&["ansible-inventory", "--list", "-i"]))
             .chain([setting.config.clone()])
             .collect()
     },
-    ..PLAIN
+    ..DEFAULTS
 };
 
 impl Case<'_> {
     /// Cases with equal values have the same answer. Only tests of alerts have a value: they are slow, read only the
     /// files next to them, and are the same for every Prometheus of a cluster.
-    pub(super) fn same_answer(&self) -> Option<SameAnswer> {
-        if self.by.judge != prometheus::TESTS.judge {
+    pub(super) fn same_answer(&self) -> Option<CacheKey> {
+        if self.by.label != prometheus::TESTS.label {
             return None;
         }
         let mut files = BTreeMap::new();
@@ -134,7 +134,7 @@ impl Case<'_> {
 }
 
 /// The image that runs the check, and the files that it reads, by name.
-pub(super) type SameAnswer = (String, BTreeMap<String, Vec<u8>>);
+pub(super) type CacheKey = (String, BTreeMap<String, Vec<u8>>);
 
 /// All checks of these files and services, in the order of the files.
 pub(super) fn cases<'a>(
@@ -142,7 +142,7 @@ pub(super) fn cases<'a>(
     files: &[Utf8PathBuf],
     projects: &'a [Project],
 ) -> Vec<Case<'a>> {
-    let shown = |file: &Utf8Path| file.strip_prefix(root).unwrap_or(file).to_string();
+    let display_path = |file: &Utf8Path| file.strip_prefix(root).unwrap_or(file).to_string();
     let mut cases = Vec::new();
     for by in &PROGRAMS {
         let reads_of = match by.checks {
@@ -151,7 +151,7 @@ pub(super) fn cases<'a>(
                 for file in files.iter().filter(|file| is_read(file)) {
                     cases.push(Case {
                         by,
-                        artifact: shown(file),
+                        artifact: display_path(file),
                         file: file.clone(),
                         inside: None,
                         service: None,
@@ -165,13 +165,17 @@ pub(super) fn cases<'a>(
                 None => continue,
                 Some(Subject::Command) => {
                     let file = service.file.clone();
-                    (format!("{} {}", shown(&file), service.name), file, None)
+                    (
+                        format!("{} {}", display_path(&file), service.name),
+                        file,
+                        None,
+                    )
                 }
                 Some(Subject::File(inside)) => {
                     let Some(file) = service.on_disk(&inside) else {
                         continue;
                     };
-                    (shown(&file), file, Some(inside))
+                    (display_path(&file), file, Some(inside))
                 }
             };
             cases.push(Case {
@@ -183,33 +187,33 @@ pub(super) fn cases<'a>(
             });
         }
     }
-    cases.sort_by(|a, b| (&a.artifact, a.by.judge).cmp(&(&b.artifact, b.by.judge)));
+    cases.sort_by(|a, b| (&a.artifact, a.by.label).cmp(&(&b.artifact, b.by.label)));
     cases
 }
 
-fn words<'a>(words: &'a [&'a str]) -> impl Iterator<Item = String> + 'a {
-    words.iter().map(|word| (*word).to_owned())
+fn to_strings<'a>(args: &'a [&'a str]) -> impl Iterator<Item = String> + 'a {
+    args.iter().map(|word| (*word).to_owned())
 }
 
 /// Accepts a program that exited with 0, whatever it printed.
-fn succeeded(end: &End) -> Result<(), String> {
+fn succeeded(end: &Termination) -> Result<(), String> {
     match end {
-        End::Said => Ok(()),
-        End::Exited(status, _) if status.success() => Ok(()),
-        End::Exited(status, said) => Err(if said.trim().is_empty() {
+        Termination::Printed => Ok(()),
+        Termination::Exited(status, _) if status.success() => Ok(()),
+        Termination::Exited(status, output) => Err(if output.trim().is_empty() {
             format!("exited without a message: {status}")
         } else {
-            said.trim().to_owned()
+            output.trim().to_owned()
         }),
     }
 }
 
 /// Accepts a program that exited with 0 and printed nothing.
-fn silent(end: &End) -> Result<(), String> {
+fn expect_no_output(end: &Termination) -> Result<(), String> {
     succeeded(end)?;
     match end {
-        End::Exited(_, said) if !said.trim().is_empty() => Err(said.trim().to_owned()),
-        End::Exited(..) | End::Said => Ok(()),
+        Termination::Exited(_, said) if !said.trim().is_empty() => Err(said.trim().to_owned()),
+        Termination::Exited(..) | Termination::Printed => Ok(()),
     }
 }
 

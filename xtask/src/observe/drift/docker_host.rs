@@ -10,23 +10,23 @@ pub(super) mod unloaded;
 use std::collections::{BTreeMap, BTreeSet};
 
 use lurus_spec::file_tree::File;
-use lurus_spec::plan::{self, Act, Plan};
+use lurus_spec::plan::{self, MemberAction, Plan};
 use lurus_spec::targets::Target as _;
 use lurus_spec::targets::compose::{
     ComposeFile, Container, ObservedContainer, digests, shortfalls,
 };
-use lurus_spec::targets::hosts::{Hosts, Trouble};
+use lurus_spec::targets::hosts::{Hosts, TaskProblem};
 
 use super::folder::Folder;
 use super::maintenance::out_of_service;
-use super::{Finding, Kind, On, few, rollout};
+use super::{Finding, Kind, On, abbreviate, rollout};
 use crate::observe::facts::{HostFacts, sums};
 use crate::step::Purpose;
 use crate::system::remote::last_line;
 
 /// An engine, and what is committed for it.
 #[derive(Debug, Default)]
-pub(super) struct Place<'c> {
+pub(super) struct DockerHost<'c> {
     /// Its host; `None` for the engine of this machine.
     pub(super) host: Option<&'c str>,
     /// The services of its compose files.
@@ -62,7 +62,7 @@ enum Files {
     ForRollout,
 }
 
-impl Place<'_> {
+impl DockerHost<'_> {
     /// What differs, and which members run.
     pub(super) fn compare(
         &self,
@@ -83,7 +83,7 @@ impl Place<'_> {
             return (findings, BTreeSet::new());
         }
         if let Some(why) = &facts.docker_error {
-            findings.push(self.silent(why));
+            findings.push(self.unreachable_finding(why));
             return (findings, BTreeSet::new());
         }
         let made = &facts.containers;
@@ -103,14 +103,19 @@ impl Place<'_> {
             let left_alone = facts.note("left-alone");
             findings.extend(self.system(plan, host, answer("system"), left_alone));
             if facts.replies.get("described").is_some() {
-                findings.extend(filter(plan, host, answer("loaded"), answer("described")));
+                findings.extend(firewall_drift(
+                    plan,
+                    host,
+                    answer("loaded"),
+                    answer("described"),
+                ));
             }
             findings.extend(tasks(plan, host, facts.replies.output("tasks")));
         }
         findings.extend(self.members(plan, made, answer("services"), files));
         match facts.replies.get("restarts") {
             Some(Ok(counts)) => findings.extend(self.crashing(plan, made, counts)),
-            Some(Err(why)) => findings.push(self.silent(why)),
+            Some(Err(why)) => findings.push(self.unreachable_finding(why)),
             None => {}
         }
         let running = made.iter().map(|made| &made.container);
@@ -120,16 +125,16 @@ impl Place<'_> {
     }
 
     /// The finding for an engine that does not answer.
-    pub(super) fn silent(&self, why: &str) -> Finding {
+    pub(super) fn unreachable_finding(&self, why: &str) -> Finding {
         let why = last_line(why).unwrap_or("it printed nothing");
         Finding {
             subject: self.host.map(str::to_owned),
             kind: Kind::Unknown,
-            says: match self.host {
+            message: match self.host {
                 Some(host) => format!("{host} does not answer: {why}"),
                 None => format!("Docker does not answer: {why}"),
             },
-            types: self
+            fix_commands: self
                 .host
                 .iter()
                 .map(|host| format!("ssh {host} sudo -n docker ps"))
@@ -163,39 +168,40 @@ impl Place<'_> {
             Files::Older if has_files => self.up(plan, &stopped, Files::Current),
             Files::Current | Files::Older | Files::ForRollout => self.up(plan, &stopped, files),
         };
-        let finding = |kind, says, types| Finding {
+        let finding = |kind, message, fix_commands| Finding {
             subject: None,
             kind,
-            says,
-            types,
+            message,
+            fix_commands,
         };
         if containers.is_empty() && !stopped.is_empty() {
             let here = match self.host {
                 Some(_) => on,
                 None => " here; if it runs on its hosts, use `--on hosts`".to_owned(),
             };
-            let says = format!("nothing of {} runs{here}", plan.folder);
-            return vec![finding(Kind::NotReady, says, start)];
+            let message = format!("nothing of {} runs{here}", plan.folder);
+            return vec![finding(Kind::NotReady, message, start)];
         }
         let mut findings = Vec::new();
         for name in &stopped {
-            let says = format!("{name}{on}: {}", short[name]);
+            let message = format!("{name}{on}: {}", short[name]);
             // `stop` has also drained it, which Compose would not undo.
             let service = plan.members().find(|(group, one)| {
                 one.name.as_str() == *name
                     && group.connections.is_some()
                     && group.kind == plan::Kind::Service
             });
-            let types = match service.filter(|_| self.host.is_some() && files == Files::Current) {
-                Some((group, _)) => {
-                    vec![format!("cargo xtask start {} {}", plan.folder, group.name)]
-                }
-                None => start.clone(),
-            };
-            findings.push(finding(Kind::NotReady, says, types));
+            let fix_commands =
+                match service.filter(|_| self.host.is_some() && files == Files::Current) {
+                    Some((group, _)) => {
+                        vec![format!("cargo xtask start {} {}", plan.folder, group.name)]
+                    }
+                    None => start.clone(),
+                };
+            findings.push(finding(Kind::NotReady, message, fix_commands));
         }
         for (name, how) in at_work {
-            let types = match how {
+            let fix_commands = match how {
                 "starting" => Vec::new(),
                 _ => self.logs(plan, name),
             };
@@ -205,14 +211,14 @@ impl Place<'_> {
             };
             findings.push(Finding {
                 subject: Some(name.to_owned()),
-                ..finding(kind, format!("{name}{on}: {how}"), types)
+                ..finding(kind, format!("{name}{on}: {how}"), fix_commands)
             });
         }
         if let Err(why) = services {
             let why = last_line(why).unwrap_or_default();
-            let says = format!("compose cannot read the files{on}: {why}");
-            let types = self.host.map_or_default(|_| rollout(plan));
-            findings.push(finding(Kind::Differs, says, types));
+            let message = format!("compose cannot read the files{on}: {why}");
+            let fix_commands = self.host.map_or_default(|_| rollout(plan));
+            findings.push(finding(Kind::Drifted, message, fix_commands));
         }
         let (mut older, mut others) = (Vec::new(), Vec::new());
         for made in made {
@@ -239,9 +245,9 @@ impl Place<'_> {
             arguments.insert(0, "--force-recreate");
         }
         let up = self.up(plan, &arguments, files);
-        let older = older.into_iter().map(|(_, says)| says);
+        let older = older.into_iter().map(|(_, message)| message);
         let differs = older.chain(others);
-        findings.extend(differs.map(|says| finding(Kind::Differs, says, up.clone())));
+        findings.extend(differs.map(|message| finding(Kind::Drifted, message, up.clone())));
         findings
     }
 
@@ -261,10 +267,10 @@ impl Place<'_> {
             group.connections.is_some().then(|| Finding {
                 subject: Some(name.clone()),
                 kind: Kind::NotReady,
-                says: format!(
+                message: format!(
                     "{name}{on}: has crashed {count} times, last in the past two minutes"
                 ),
-                types: self.logs(plan, name),
+                fix_commands: self.logs(plan, name),
             })
         });
         findings.collect()
@@ -297,7 +303,7 @@ impl Place<'_> {
         };
         let mut members = plan.workloads.iter().flat_map(|group| &group.members);
         let member = members.find(|member| member.name.as_str() == name);
-        let line = member.and_then(|member| on.target().command(plan, member, &Act::Logs));
+        let line = member.and_then(|member| on.target().command(plan, member, &MemberAction::Logs));
         line.into_iter().collect()
     }
 
@@ -317,9 +323,9 @@ impl Place<'_> {
         });
         let findings = differ.map(|(path, _)| Finding {
             subject: None,
-            kind: Kind::Differs,
-            says: format!("{path} on {host} differs from the committed one"),
-            types: rollout(plan),
+            kind: Kind::Drifted,
+            message: format!("{path} on {host} differs from the committed one"),
+            fix_commands: rollout(plan),
         });
         findings.collect()
     }
@@ -327,12 +333,12 @@ impl Place<'_> {
 
 /// A rollout that runs on a host, or that stopped before its end.
 fn unfinished(plan: &Plan, host: &str, facts: &HostFacts) -> Option<Finding> {
-    let (says, types) = if !facts.lock.is_empty() {
+    let (message, fix_commands) = if !facts.lock.is_empty() {
         let (by, cluster) = (&facts.lock, &plan.folder);
-        let says = format!(
+        let message = format!(
             "a rollout holds the lock on {host} ({by}): wait for it; if it was interrupted, run `cargo xtask rollout {cluster}` again"
         );
-        (says, Vec::new())
+        (message, Vec::new())
     } else if facts.marks.contains("pending") {
         (format!("the set-up of {host} is unfinished"), rollout(plan))
     } else if facts.marks.contains("before") || facts.marks.contains("first") {
@@ -344,49 +350,53 @@ fn unfinished(plan: &Plan, host: &str, facts: &HostFacts) -> Option<Finding> {
     Some(Finding {
         subject: None,
         kind,
-        says,
-        types,
+        message,
+        fix_commands,
     })
 }
 
 /// The scheduled tasks of a host that failed or are paused.
 fn tasks(plan: &Plan, host: &str, answer: Result<&str, String>) -> Vec<Finding> {
     let troubles = match answer {
-        Ok(answer) => Hosts::troubles(plan, answer).into_iter(),
+        Ok(answer) => Hosts::task_problems(plan, answer).into_iter(),
         Err(why) => {
-            let says = format!("cannot tell whether the tasks of {host} succeed: {why}");
+            let message = format!("cannot tell whether the tasks of {host} succeed: {why}");
             let list = format!("ssh {host} sudo systemctl list-timers");
             return vec![Finding {
                 subject: None,
                 kind: Kind::Unknown,
-                says,
-                types: vec![list],
+                message,
+                fix_commands: vec![list],
             }];
         }
     };
     let findings = troubles.map(|(member, trouble)| {
         let (kind, how, act) = match trouble {
-            Trouble::Failed => (Kind::NotReady, "the last run failed", Act::Logs),
-            Trouble::Paused => (Kind::Differs, "the schedule is paused", Act::Resume),
+            TaskProblem::Failed => (Kind::NotReady, "the last run failed", MemberAction::Logs),
+            TaskProblem::Paused => (
+                Kind::Drifted,
+                "the schedule is paused",
+                MemberAction::Resume,
+            ),
         };
         Finding {
             subject: None,
             kind,
-            says: format!("{} on {host}: {how}", member.name),
-            types: Hosts.command(plan, member, &act).into_iter().collect(),
+            message: format!("{} on {host}: {how}", member.name),
+            fix_commands: Hosts.command(plan, member, &act).into_iter().collect(),
         }
     });
     findings.collect()
 }
 
 /// Compares the firewall rules that a host has loaded with the committed ones, both as the kernel prints them.
-fn filter(
+fn firewall_drift(
     plan: &Plan,
     host: &str,
     loaded: Result<&str, &str>,
     described: Result<&str, &str>,
 ) -> Option<Finding> {
-    let (kind, says, types) = match (loaded, described) {
+    let (kind, message, fix_commands) = match (loaded, described) {
         (Ok(loaded), Ok(described)) => {
             let rules = |text| str::lines(text).map(str::trim).collect::<BTreeSet<&str>>();
             let (loaded, described) = (rules(loaded), rules(described));
@@ -398,24 +408,24 @@ fn filter(
             if all.is_empty() {
                 return None;
             }
-            let says = format!("the firewall of {host}: {}", few(&all));
-            (Kind::Differs, says, rollout(plan))
+            let message = format!("the firewall of {host}: {}", abbreviate(&all));
+            (Kind::Drifted, message, rollout(plan))
         }
         (Err(why), _) if why.contains("No such file") => {
-            let says = format!("{host} has not loaded its firewall rules");
-            (Kind::Differs, says, rollout(plan))
+            let message = format!("{host} has not loaded its firewall rules");
+            (Kind::Drifted, message, rollout(plan))
         }
         (Err(why), _) | (Ok(_), Err(why)) => {
             let why = why.lines().next().unwrap_or_default();
-            let says = format!("cannot compare the firewall of {host}: {why}");
+            let message = format!("cannot compare the firewall of {host}: {why}");
             let list = format!("ssh {host} sudo nft list ruleset");
-            (Kind::Unknown, says, vec![list])
+            (Kind::Unknown, message, vec![list])
         }
     };
     Some(Finding {
         subject: None,
         kind,
-        says,
-        types,
+        message,
+        fix_commands,
     })
 }

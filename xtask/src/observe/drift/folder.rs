@@ -8,11 +8,11 @@ use camino::Utf8Path;
 use fs_err as fs;
 use lurus_spec::file_tree::digest;
 use lurus_spec::plan::Plan;
-use lurus_spec::targets::Holder;
+use lurus_spec::targets::CertificateHolder;
 use lurus_spec::targets::compose::FILLED;
 use walkdir::WalkDir;
 
-use super::{Finding, Kind, few, rollout};
+use super::{Finding, Kind, abbreviate, rollout};
 use crate::observe::facts::HostFacts;
 use crate::system::outcome::Failure;
 use crate::system::stray_files::is_stray;
@@ -52,36 +52,36 @@ impl Folder {
         let cluster = &plan.folder;
         let fetch = format!("cargo xtask secrets fetch {cluster}");
         let mut findings = Vec::new();
-        let mut found = |says: String, types: Vec<String>| {
-            let kind = Kind::Differs;
+        let mut found = |message: String, fix_commands: Vec<String>| {
+            let kind = Kind::Drifted;
             findings.push(Finding {
                 subject: None,
                 kind,
-                says,
-                types,
+                message,
+                fix_commands,
             });
         };
         let values = conflicts(&self.secrets, &facts.secrets);
         if !values.is_empty() {
-            let says = format!(
+            let message = format!(
                 "{host} has other values than this clone: {}; if you changed them here, run `cargo xtask secrets rotate {cluster} NAME --on hosts` for each, or a rollout for a third-party value; otherwise run `git pull`, or, if they are not sealed, copy those of the hosts",
-                few(&values)
+                abbreviate(&values)
             );
-            found(says, vec![fetch.clone()]);
+            found(message, vec![fetch.clone()]);
         }
         let mut files = conflicts(&self.files, &facts.files);
         files.retain(|path| is_certificate(path));
         if files.iter().any(|path| path.ends_with("/ca.crt")) {
-            let says = format!(
+            let message = format!(
                 "{host} trusts another CA than this clone has; run `git pull`, or, if the secrets are not sealed, copy those of the hosts"
             );
-            found(says, vec![fetch]);
+            found(message, vec![fetch]);
         } else if !files.is_empty() {
-            let says = format!(
+            let message = format!(
                 "{host} has other certificates than this clone: {}; if they were renewed on another machine, run `git pull`, or `{fetch}` if they are not sealed; if here, run `cargo xtask rollout {cluster}`",
-                few(&files)
+                abbreviate(&files)
             );
-            found(says, Vec::new());
+            found(message, Vec::new());
         }
         findings
     }
@@ -96,7 +96,7 @@ impl Folder {
             let is_reported = others.contains(&path.as_str())
                 || ((*path == SECRETS || path.starts_with(FILLED)) && has_other_values)
                 // It follows from the certificates.
-                || (path.ends_with(Holder::ENDS) && !others.is_empty());
+                || (path.ends_with(CertificateHolder::ENDS) && !others.is_empty());
             there.get(path.as_str()) != Some(*here) && !is_reported
         });
         let brought = facts.note("brought").lines();
@@ -111,18 +111,20 @@ impl Folder {
         let differ = Vec::from_iter(differ);
         (!differ.is_empty()).then(|| Finding {
             subject: None,
-            kind: Kind::Differs,
-            says: format!(
+            kind: Kind::Drifted,
+            message: format!(
                 "files on {host} differ from the committed ones: {}",
-                few(&differ)
+                abbreviate(&differ)
             ),
-            types: rollout(plan),
+            fix_commands: rollout(plan),
         })
     }
 }
 
 fn is_certificate(path: &str) -> bool {
-    path.starts_with("provided/") && !path.starts_with(FILLED) && !path.ends_with(Holder::ENDS)
+    path.starts_with("provided/")
+        && !path.starts_with(FILLED)
+        && !path.ends_with(CertificateHolder::ENDS)
 }
 
 /// The names that have one digest here and another on the host.

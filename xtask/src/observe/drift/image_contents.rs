@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use lurus_spec::plan::Plan;
 
-use super::{Finding, Kind, few, rollout};
+use super::{Finding, Kind, abbreviate, rollout};
 use crate::observe::hosts::Observed;
 use crate::system::remote::last_line;
 
@@ -32,9 +32,9 @@ pub(super) fn compare(plan: &Plan, observed: &Observed) -> Vec<Finding> {
         ];
         Some(Finding {
             subject: None,
-            kind: Kind::Differs,
-            says: format!("{image} has different contents in {members}"),
-            types: [pin, rollout(plan)].concat(),
+            kind: Kind::Drifted,
+            message: format!("{image} has different contents in {members}"),
+            fix_commands: [pin, rollout(plan)].concat(),
         })
     });
     let unknown = observed.hosts.iter().filter_map(|(host, facts)| {
@@ -42,8 +42,8 @@ pub(super) fn compare(plan: &Plan, observed: &Observed) -> Vec<Finding> {
         facts.docker_error.is_none().then(|| Finding {
             subject: None,
             kind: Kind::Unknown,
-            says: format!("cannot compare the images on {host}: {why}"),
-            types: Vec::new(),
+            message: format!("cannot compare the images on {host}: {why}"),
+            fix_commands: Vec::new(),
         })
     });
     findings.chain(unknown).collect()
@@ -53,10 +53,10 @@ pub(super) fn compare(plan: &Plan, observed: &Observed) -> Vec<Finding> {
 fn mixed<'l>(lines: impl Iterator<Item = &'l str>) -> Vec<(&'l str, String)> {
     let mut images = BTreeMap::<_, Vec<_>>::new();
     for line in lines {
-        let words = Vec::from_iter(line.split_whitespace());
-        if let [member, image, architecture, layers, ..] = words[..] {
+        let fields = Vec::from_iter(line.split_whitespace());
+        if let [member, image, architecture, layers, ..] = fields[..] {
             let members = images.entry((image, architecture)).or_default();
-            members.push((member, layers, words.get(4).copied()));
+            members.push((member, layers, fields.get(4).copied()));
         }
     }
     let mixed = images.into_iter().filter_map(|((image, _), members)| {
@@ -67,7 +67,7 @@ fn mixed<'l>(lines: impl Iterator<Item = &'l str>) -> Vec<(&'l str, String)> {
             let content = packages.filter(|_| by_packages).unwrap_or(layers);
             contents.entry(content).or_default().push(member);
         }
-        let groups = Vec::from_iter(contents.values().map(|members| few(members)));
+        let groups = Vec::from_iter(contents.values().map(|members| abbreviate(members)));
         (groups.len() > 1).then(|| (image, groups.join(" than in ")))
     });
     mixed.collect()

@@ -15,17 +15,17 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use camino::Utf8Path;
 use lurus_spec::Compiled;
-use lurus_spec::plan::{self, Act, Member, Plan, Platform as _, Workload};
+use lurus_spec::plan::{self, Member, MemberAction, Plan, Platform as _, Workload};
 use lurus_spec::targets::Target as _;
 use lurus_spec::targets::k3s::deployment::number_pods;
 use lurus_spec::targets::k3s::manifests::{applied_together, group_manifests, joined_manifests};
 use lurus_spec::targets::k3s::state::kubectl_diff;
-use lurus_spec::targets::k3s::{Given, K3s, Objects, listed, objects, versions};
+use lurus_spec::targets::k3s::{K3s, Objects, ProvidedSecret, listed, objects, versions};
 use serde_json::Value;
 
 use self::field::{added, differences};
-use self::pod::{Then, holds, runs, shortfall};
-use super::{Ask, Finding, Kind, few};
+use self::pod::{NextStep, holds, runs, shortfall};
+use super::{Finding, Kind, RunQuery, abbreviate};
 use crate::system::outcome::Failure;
 use crate::system::remote;
 
@@ -34,7 +34,7 @@ pub(super) struct Cluster<'c> {
     plan: &'c Plan,
     manifests: Vec<Manifest>,
     /// The Secrets whose values this machine has.
-    secrets: Vec<Given>,
+    secrets: Vec<ProvidedSecret>,
 }
 
 /// A file of objects. That of a group includes its ConfigMaps.
@@ -98,7 +98,7 @@ impl<'c> Cluster<'c> {
             plan,
             manifests,
             secrets: secrets
-                .filter(|given| Utf8Path::new(&given.file).exists())
+                .filter(|provided| Utf8Path::new(&provided.file).exists())
                 .collect(),
         })
     }
@@ -114,15 +114,15 @@ impl<'c> Cluster<'c> {
     }
 
     /// What differs, and which members run.
-    pub(super) fn compare(&self, ask: &Ask<'_>) -> (Vec<Finding>, BTreeSet<String>) {
+    pub(super) fn compare(&self, ask: &RunQuery<'_>) -> (Vec<Finding>, BTreeSet<String>) {
         let answer = ask(&K3s::state(self.plan));
         let mut there = match answer.and_then(|answer| listed(&answer)) {
             Ok(there) => there,
-            Err(why) => return (vec![silent(&why)], BTreeSet::new()),
+            Err(why) => return (vec![unreachable_finding(&why)], BTreeSet::new()),
         };
         number_pods(self.plan, &mut there);
         if !there.iter().any(|object| self.is_applied(object)) {
-            return (vec![self.nothing()], BTreeSet::new());
+            return (vec![self.not_deployed()], BTreeSet::new());
         }
         let (mut findings, running) = self.members(&there);
         findings.extend(self.tasks(&there));
@@ -130,7 +130,7 @@ impl<'c> Cluster<'c> {
         findings.extend(self.releases(&there));
         findings.extend(self.certificates(ask));
         findings.extend(self.schedules(&there));
-        let compared = remote::few(AT_ONCE, &self.manifests, |manifest| {
+        let compared = remote::map_limited(AT_ONCE, &self.manifests, |manifest| {
             let answer = ask(&manifest.line);
             match answer.and_then(|answer| versions(&answer)) {
                 Ok(versions) => self.changes(manifest, &versions, &there),
@@ -139,25 +139,25 @@ impl<'c> Cluster<'c> {
         });
         let mut compared: Vec<Finding> = compared.into_iter().flatten().collect();
         // What ends several of them is printed once.
-        compared.sort_by_cached_key(|finding| finding.types.clone());
+        compared.sort_by_cached_key(|finding| finding.fix_commands.clone());
         findings.extend(compared);
-        let secrets = remote::few(AT_ONCE, &self.secrets, |given| secret(given, ask));
+        let secrets = remote::map_limited(AT_ONCE, &self.secrets, |provided| secret(provided, ask));
         findings.extend(secrets.into_iter().flatten());
-        findings.extend(self.left(&there));
+        findings.extend(self.orphaned(&there));
         (findings, running)
     }
 
     /// The finding for a Kubernetes without the cluster. It may be another one than the operator thinks, so nothing to type would
     /// start the cluster there.
-    fn nothing(&self) -> Finding {
+    fn not_deployed(&self) -> Finding {
         let (name, folder) = (&self.plan.folder, K3s.name());
         Finding {
             subject: None,
             kind: Kind::NotReady,
-            says: format!(
+            message: format!(
                 "nothing of {name} is in the Kubernetes that `kubectl` reaches; generated/{name}/book/{folder}/planned.md says how to start it"
             ),
-            types: vec![WHERE.to_owned()],
+            fix_commands: vec![CONTEXT_HINT.to_owned()],
         }
     }
 
@@ -182,8 +182,8 @@ impl<'c> Cluster<'c> {
             None => Some(Finding {
                 subject: None,
                 kind: Kind::NotReady,
-                says: format!("{}: not created", member.name),
-                types: self.creates(group, there),
+                message: format!("{}: not created", member.name),
+                fix_commands: self.creates(group, there),
             }),
         });
         (findings.collect(), running)
@@ -193,20 +193,20 @@ impl<'c> Cluster<'c> {
     fn short(&self, member: &Member, pods: &[&Value]) -> Option<Finding> {
         let short: Option<Vec<_>> = pods.iter().map(|pod| shortfall(pod)).collect();
         let (pod, short) = (pods.last()?, short?.pop()?);
-        let act = |act: Act| K3s.command(self.plan, member, &act);
+        let act = |act: MemberAction| K3s.command(self.plan, member, &act);
         let command = match short.then {
-            Then::Wait => None,
-            Then::Logs => act(Act::Logs),
-            Then::Start => act(Act::Start),
-            Then::Describe => Some(typed("describe", pod)),
+            NextStep::Wait => None,
+            NextStep::Logs => act(MemberAction::Logs),
+            NextStep::Start => act(MemberAction::Start),
+            NextStep::Describe => Some(typed("describe", pod)),
         };
         let host = pod["spec"]["nodeName"].as_str();
         let on = host.map_or_default(|host| format!(" on {host}"));
         Some(Finding {
             subject: None,
             kind: Kind::NotReady,
-            says: format!("{}{on}: {}", member.name, short.how),
-            types: lines(command),
+            message: format!("{}{on}: {}", member.name, short.detail),
+            fix_commands: lines(command),
         })
     }
 
@@ -239,14 +239,14 @@ impl<'c> Cluster<'c> {
             let group = groups.find(|known| *group == known.name.as_str())?;
             let (how, act) = match (holds(job, "Complete"), holds(job, "Failed")) {
                 (true, _) => return None,
-                (false, true) => ("failed", Act::Repeat),
-                (false, false) => ("has not finished", Act::Logs),
+                (false, true) => ("failed", MemberAction::Repeat),
+                (false, false) => ("has not finished", MemberAction::Logs),
             };
             Some(Finding {
                 subject: None,
                 kind: Kind::NotReady,
-                says: format!("{}: {how}", group.name),
-                types: lines(K3s.command(self.plan, group.members.first()?, &act)),
+                message: format!("{}: {how}", group.name),
+                fix_commands: lines(K3s.command(self.plan, group.members.first()?, &act)),
             })
         });
         findings.collect()
@@ -264,18 +264,22 @@ impl<'c> Cluster<'c> {
                 let own = there.iter().filter(move |object| object["kind"] == kind);
                 own.filter(|object| object["metadata"]["labels"][GROUP] == group.name.as_str())
             };
-            let command = |act: Act| K3s.command(self.plan, member, &act);
+            let command = |act: MemberAction| K3s.command(self.plan, member, &act);
             let mut find = |kind: Kind, how: &str, command: Option<String>| {
                 findings.push(Finding {
                     subject: None,
                     kind,
-                    says: format!("{}: {how}", group.name),
-                    types: lines(command),
+                    message: format!("{}: {how}", group.name),
+                    fix_commands: lines(command),
                 });
             };
             let last = own("Job").max_by_key(|job| job["metadata"]["creationTimestamp"].as_str());
             if last.is_some_and(|job| holds(job, "Failed")) {
-                find(Kind::NotReady, "the last run failed", command(Act::Logs));
+                find(
+                    Kind::NotReady,
+                    "the last run failed",
+                    command(MemberAction::Logs),
+                );
             }
             for pod in own("Pod").filter(|pod| !pod["metadata"]["deletionTimestamp"].is_null()) {
                 let host = pod["spec"]["nodeName"].as_str().unwrap_or("HOST");
@@ -290,9 +294,9 @@ impl<'c> Cluster<'c> {
             }
             if own("CronJob").any(|schedule| schedule["spec"]["suspend"] == true) {
                 find(
-                    Kind::Differs,
+                    Kind::Drifted,
                     "the schedule is paused",
-                    command(Act::Resume),
+                    command(MemberAction::Resume),
                 );
             }
         }
@@ -317,13 +321,13 @@ impl<'c> Cluster<'c> {
             if !added.is_empty() {
                 findings.push(Finding {
                     subject: None,
-                    kind: Kind::Differs,
-                    says: format!(
+                    kind: Kind::Drifted,
+                    message: format!(
                         "{} has what is not described: {}",
                         title(known),
-                        few(&added)
+                        abbreviate(&added)
                     ),
-                    types: vec![typed("edit", known)],
+                    fix_commands: vec![typed("edit", known)],
                 });
             }
         }
@@ -347,8 +351,8 @@ impl<'c> Cluster<'c> {
             return Finding {
                 subject: None,
                 kind: Kind::Unknown,
-                says: format!("cannot compare {}: {why}", manifest.path),
-                types: vec![format!(
+                message: format!("cannot compare {}: {why}", manifest.path),
+                fix_commands: vec![format!(
                     "kubectl diff -f generated/{}",
                     manifest.files.join(" -f generated/")
                 )],
@@ -360,9 +364,9 @@ impl<'c> Cluster<'c> {
         let apply = self.apply(there);
         Finding {
             subject: None,
-            kind: Kind::Differs,
-            says: format!("{} cannot become as described: {why}", title(object)),
-            types: match object["kind"].as_str().unwrap_or_default() {
+            kind: Kind::Drifted,
+            message: format!("{} cannot become as described: {why}", title(object)),
+            fix_commands: match object["kind"].as_str().unwrap_or_default() {
                 // Its pods run on, and the new one takes them over if it selects them.
                 "StatefulSet" if is_same => vec![format!("{delete} --cascade=orphan"), apply],
                 "DaemonSet" | "Deployment" | "Service" | "StatefulSet" => vec![delete, apply],
@@ -374,7 +378,7 @@ impl<'c> Cluster<'c> {
 
     /// The objects that were applied and are not described. A task that has ended does nothing any more, and an earlier migration
     /// stays unless it has failed: it may still run, and a revert needs its result.
-    fn left(&self, there: &[Value]) -> Vec<Finding> {
+    fn orphaned(&self, there: &[Value]) -> Vec<Finding> {
         let left = there.iter().filter(|object| {
             let has_ended = object["kind"] == "Job" && holds(object, "Complete");
             let is_record = self.migrated_by(object).is_some()
@@ -391,9 +395,9 @@ impl<'c> Cluster<'c> {
             let delete = format!("kubectl -n {space} delete {}", names.join(" "));
             objects.into_iter().map(move |object| Finding {
                 subject: None,
-                kind: Kind::Differs,
-                says: format!("{} is not described", title(object)),
-                types: vec![delete.clone()],
+                kind: Kind::Drifted,
+                message: format!("{} is not described", title(object)),
+                fix_commands: vec![delete.clone()],
             })
         });
         findings.collect()
@@ -430,23 +434,23 @@ impl<'c> Cluster<'c> {
 }
 
 /// What shows which Kubernetes `kubectl` asks.
-const WHERE: &str = "kubectl config view --minify";
+const CONTEXT_HINT: &str = "kubectl config view --minify";
 
 /// The finding for a Kubernetes that does not answer.
-fn silent(why: &str) -> Finding {
+fn unreachable_finding(why: &str) -> Finding {
     let is_missing = why.contains("kubectl") && why.ends_with("not found");
-    let (says, types) = match is_missing {
+    let (message, fix_commands) = match is_missing {
         true => ("`kubectl` is not installed here".to_owned(), Vec::new()),
         false => (
             format!("Kubernetes does not answer: {why}"),
-            vec![WHERE.to_owned()],
+            vec![CONTEXT_HINT.to_owned()],
         ),
     };
     Finding {
         subject: None,
         kind: Kind::Unknown,
-        says,
-        types,
+        message,
+        fix_commands,
     }
 }
 
@@ -460,28 +464,28 @@ fn changed(versions: &[[Value; 2]], ends: &str) -> Vec<Finding> {
             if fields.is_empty() {
                 return None;
             }
-            format!(": {}", few(&fields))
+            format!(": {}", abbreviate(&fields))
         };
         Some(Finding {
             subject: None,
-            kind: Kind::Differs,
-            says: format!("{}{how}", title(after)),
-            types: vec![ends.to_owned()],
+            kind: Kind::Drifted,
+            message: format!("{}{how}", title(after)),
+            fix_commands: vec![ends.to_owned()],
         })
     });
     findings.collect()
 }
 
 /// How a Secret differs from the files of the operator. What `kubectl` says about a file that it cannot read may contain a value.
-fn secret(given: &Given, ask: &Ask<'_>) -> Vec<Finding> {
-    let answer = ask(&given.compare);
+fn secret(provided: &ProvidedSecret, ask: &RunQuery<'_>) -> Vec<Finding> {
+    let answer = ask(&provided.compare);
     match answer.and_then(|answer| versions(&answer)) {
         Ok(versions) => {
-            let mut findings = changed(&versions, &given.give);
-            if versions.iter().any(|both| takes_away(given, both)) {
+            let mut findings = changed(&versions, &provided.apply_command);
+            if versions.iter().any(|both| would_replace(provided, both)) {
                 for finding in &mut findings {
-                    finding.says += "; this clone may have the wrong secrets, so get them from whoever deployed the cluster";
-                    finding.types.clear();
+                    finding.message += "; this clone may have the wrong secrets, so get them from whoever deployed the cluster";
+                    finding.fix_commands.clear();
                 }
             }
             findings
@@ -489,20 +493,20 @@ fn secret(given: &Given, ask: &Ask<'_>) -> Vec<Finding> {
         Err(_) => vec![Finding {
             subject: None,
             kind: Kind::Unknown,
-            says: format!(
+            message: format!(
                 "cannot compare the values in {} with Kubernetes",
-                given.file
+                provided.file
             ),
-            types: Vec::new(),
+            fix_commands: Vec::new(),
         }],
     }
 }
 
 /// Whether giving a Secret would replace a password or the CA. Only a rotation does that safely.
-fn takes_away(given: &Given, both: &[Value; 2]) -> bool {
+fn would_replace(provided: &ProvidedSecret, both: &[Value; 2]) -> bool {
     let keys = survey::other_values(both);
     keys.iter()
-        .any(|key| given.has_variables || key == "ca.crt")
+        .any(|key| provided.has_variables || key == "ca.crt")
 }
 
 /// What identifies an object: its kind, its namespace and its name.

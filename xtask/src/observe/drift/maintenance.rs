@@ -2,22 +2,22 @@
 
 use lurus_spec::plan::Plan;
 
-use super::{Ask, Finding, Kind};
+use super::{Finding, Kind, RunQuery};
 use crate::step::Purpose;
 use crate::system::target::On;
 
 pub(super) fn out_of_service(plan: &Plan, on: On, host: &str, purpose: Purpose) -> Finding {
-    let (says, command) = purpose.explain(plan, on, host);
+    let (message, command) = purpose.explain(plan, on, host);
     Finding {
         subject: None,
         kind: Kind::Unfinished,
-        says,
-        types: vec![command],
+        message,
+        fix_commands: vec![command],
     }
 }
 
 /// On Kubernetes, these are the cordoned nodes.
-pub(super) fn cordoned(plan: &Plan, ask: &Ask<'_>) -> Vec<Finding> {
+pub(super) fn cordoned(plan: &Plan, ask: &RunQuery<'_>) -> Vec<Finding> {
     let line = "kubectl get nodes --field-selector spec.unschedulable=true -o name";
     let answer = match ask(line) {
         Ok(answer) => answer,
@@ -25,8 +25,8 @@ pub(super) fn cordoned(plan: &Plan, ask: &Ask<'_>) -> Vec<Finding> {
             return vec![Finding {
                 subject: None,
                 kind: Kind::Unknown,
-                says: format!("cannot tell whether a host is in maintenance: {why}"),
-                types: vec![line.to_owned()],
+                message: format!("cannot tell whether a host is in maintenance: {why}"),
+                fix_commands: vec![line.to_owned()],
             }];
         }
     };

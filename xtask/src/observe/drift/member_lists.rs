@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 
 use lurus_spec::literal::Name;
-use lurus_spec::plan::member_list::Listed;
+use lurus_spec::plan::member_list::ListedMember;
 use lurus_spec::plan::{Member, Plan, Workload};
 
 use super::{Finding, Kind};
 use crate::backend::answer::Answer;
-use crate::observe::Question;
+use crate::observe::Query;
 use crate::observe::hosts::Observed;
 use crate::observe::member_lists::{self, is_of, label};
 
@@ -16,15 +16,15 @@ use crate::observe::member_lists::{self, is_of, label};
 pub(crate) struct MemberLists {
     pub(crate) findings: Vec<Finding>,
     /// The list of each group whose members agree on one.
-    pub(crate) agreed: BTreeMap<Name, Vec<Listed>>,
+    pub(crate) agreed: BTreeMap<Name, Vec<ListedMember>>,
 }
 
 impl MemberLists {
-    pub(crate) fn questions(plan: &Plan, runs: impl Fn(&Member) -> bool) -> Vec<Question<'_>> {
+    pub(crate) fn queries(plan: &Plan, runs: impl Fn(&Member) -> bool) -> Vec<Query<'_>> {
         let questions = plan.workloads.iter().flat_map(|group| {
             let members = Vec::from_iter(group.members.iter().filter(|one| runs(one)));
             let lacks_majority = members.len() * 2 <= group.members.len();
-            member_lists::questions(group, &members, lacks_majority)
+            member_lists::queries(group, &members, lacks_majority)
         });
         questions.collect()
     }
@@ -37,8 +37,8 @@ impl MemberLists {
                 Some(Answer::No) => all.findings.extend(findings(plan, group, &members, &[])),
                 Some(Answer::Unknown(why)) => all.findings.push(Finding {
                     kind: Kind::Unknown,
-                    says: format!("{}: cannot tell whether it has a quorum: {why}", group.name),
-                    types: Vec::new(),
+                    message: format!("{}: cannot tell whether it has a quorum: {why}", group.name),
+                    fix_commands: Vec::new(),
                     subject: None,
                 }),
                 Some(Answer::Yes) | None => {}
@@ -60,12 +60,12 @@ fn findings(
     plan: &Plan,
     group: &Workload,
     running: &[&Member],
-    lists: &[Vec<Listed>],
+    lists: &[Vec<ListedMember>],
 ) -> Vec<Finding> {
-    let finding = |kind, text: String, types| Finding {
+    let finding = |kind, text: String, fix_commands| Finding {
         kind,
-        says: format!("{}: {text}", group.name),
-        types,
+        message: format!("{}: {text}", group.name),
+        fix_commands,
         subject: None,
     };
     let list = match (lists, running.first()) {
@@ -103,7 +103,7 @@ fn findings(
     let rollout = || vec![format!("cargo xtask rollout {}", plan.folder)];
     strays
         .chain(missing)
-        .map(|text| finding(Kind::Differs, text, rollout()))
+        .map(|text| finding(Kind::Drifted, text, rollout()))
         .collect()
 }
 
@@ -116,11 +116,11 @@ mod tests {
     fn found(running: &[&str], answer: &str) -> String {
         let plan = &TEMPLATE.compiled[0].plans["hosts"];
         let runs = |one: &Member| running.contains(&one.name.as_str());
-        let observed = Observed::answering(MemberLists::questions(plan, runs), answer);
+        let observed = Observed::answering(MemberLists::queries(plan, runs), answer);
         MemberLists::of(plan, &observed, runs)
             .findings
             .iter()
-            .map(|one| format!("{} {:?}\n", one.says, one.types))
+            .map(|one| format!("{} {:?}\n", one.message, one.fix_commands))
             .collect()
     }
 
@@ -148,12 +148,12 @@ mod tests {
         let runs = |one: &Member| one.name.as_str() == "nats-3";
         let failed = (Reply::Failed(String::new()), true);
         for (reply, recovers) in [failed, (Reply::Unknown(String::new()), false)] {
-            let mut observed = Observed::answering(MemberLists::questions(plan, runs), "");
+            let mut observed = Observed::answering(MemberLists::queries(plan, runs), "");
             for given in observed.replies.values_mut() {
                 given.clone_from(&reply);
             }
             let finding = &MemberLists::of(plan, &observed, runs).findings[0];
-            let advice = finding.types.concat();
+            let advice = finding.fix_commands.concat();
             assert_eq!(advice.contains("quorum-recovery"), recovers, "{reply:?}");
         }
     }

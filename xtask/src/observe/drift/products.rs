@@ -3,20 +3,20 @@
 use std::collections::BTreeSet;
 
 use lurus_spec::literal::Name;
-use lurus_spec::plan::{Act, Comparison, Member, Plan};
+use lurus_spec::plan::{DriftCheck, Member, MemberAction, Plan};
 
 use super::{Finding, Kind};
 use crate::observe::hosts::Observed;
 use crate::observe::query::literal;
 use crate::observe::reply::Reply;
-use crate::observe::{Observer, Question};
+use crate::observe::{Observer, Query};
 use crate::system::target::On;
 
 /// Each comparison with the name of its question, and with the first member that runs. If none does, that is a finding already.
 fn comparisons<'p>(
     plan: &'p Plan,
     running: &BTreeSet<String>,
-) -> Vec<(String, &'p Name, &'p Comparison, &'p Member)> {
+) -> Vec<(String, &'p Name, &'p DriftCheck, &'p Member)> {
     let mut found = Vec::new();
     for (component, all) in &plan.comparisons {
         for (number, comparison) in all.iter().enumerate() {
@@ -38,18 +38,18 @@ fn comparisons<'p>(
 }
 
 /// The comparisons that have no answer yet.
-pub(crate) fn questions<'p>(
+pub(crate) fn queries<'p>(
     plan: &'p Plan,
     observed: &Observed,
     running: &BTreeSet<String>,
     seconds: u64,
-) -> Vec<Question<'p>> {
+) -> Vec<Query<'p>> {
     let all = comparisons(plan, running).into_iter();
     let open = all.filter(|(name, .., member)| {
         matches!(observed.reply(name, member), None | Some(Reply::Unknown(_)))
     });
     let questions = open.map(|(name, _, comparison, member)| {
-        Question::new(&name, member, literal(&comparison.command)).within(seconds)
+        Query::new(&name, member, literal(&comparison.command)).within(seconds)
     });
     questions.collect()
 }
@@ -61,7 +61,7 @@ pub(crate) fn compare(
     running: &BTreeSet<String>,
 ) -> Vec<Finding> {
     let (plan, on) = (observer.plan, observer.on);
-    let open = questions(plan, observed, running, 60);
+    let open = queries(plan, observed, running, 60);
     observer.ask(observed, &open);
     let mut all = Vec::new();
     for (name, component, comparison, member) in comparisons(plan, running) {
@@ -76,11 +76,11 @@ fn findings(
     plan: &Plan,
     on: On,
     component: &Name,
-    comparison: &Comparison,
+    comparison: &DriftCheck,
     member: &Member,
     reply: &Reply,
 ) -> Vec<Finding> {
-    let typed = |words: Vec<String>| on.target().command(plan, member, &Act::Run(words));
+    let typed = |args: Vec<String>| on.target().command(plan, member, &MemberAction::Run(args));
     let Some(line) = typed(comparison.command.clone()) else {
         return Vec::new();
     };
@@ -90,8 +90,8 @@ fn findings(
             return vec![Finding {
                 subject: None,
                 kind: Kind::Unknown,
-                says: format!("{component}: cannot compare {}: {why}", comparison.what),
-                types: vec![match line.contains('\n') || line.len() > 200 {
+                message: format!("{component}: cannot compare {}: {why}", comparison.what),
+                fix_commands: vec![match line.contains('\n') || line.len() > 200 {
                     true => format!(
                         "cargo xtask logs {} {} --on {}",
                         plan.folder,
@@ -108,13 +108,13 @@ fn findings(
         let (says, ends) = line.split_once('\t').unwrap_or((line, ""));
         let procedure = ends.strip_prefix("procedure ");
         let procedure = procedure
-            .map(|words| format!("cargo xtask run {} {words} --on {}", plan.folder, on.name()));
+            .map(|args| format!("cargo xtask run {} {args} --on {}", plan.folder, on.name()));
         let ends = (!ends.is_empty()).then(|| ["sh", "-c", ends].map(str::to_owned).to_vec());
         Finding {
             subject: None,
-            kind: Kind::Differs,
-            says: format!("{component}: {says}"),
-            types: procedure
+            kind: Kind::Drifted,
+            message: format!("{component}: {says}"),
+            fix_commands: procedure
                 .or_else(|| ends.and_then(typed))
                 .or_else(|| first_run(plan, on, says))
                 .into_iter()
@@ -129,5 +129,5 @@ fn first_run(plan: &Plan, on: On, line: &str) -> Option<String> {
     let (_, task) = plan.members().find(|(task, _)| {
         task.before_first_run.as_deref() == Some(line) && !task.has_automatic_first_run
     })?;
-    on.target().command(plan, task, &Act::Repeat)
+    on.target().command(plan, task, &MemberAction::Repeat)
 }

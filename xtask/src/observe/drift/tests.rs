@@ -1,6 +1,6 @@
 use camino::Utf8Path;
 use lurus_spec::file_tree::{File, FileTree};
-use lurus_spec::plan::Comparison;
+use lurus_spec::plan::DriftCheck;
 use lurus_spec::prelude::Service;
 use lurus_spec::targets::hosts::Hosts;
 use sample::inventory::images;
@@ -67,7 +67,7 @@ fn plan(on: On) -> Plan {
     compiled.plans.remove(on.target().name()).unwrap()
 }
 
-fn place(host: Option<&str>) -> Place<'_> {
+fn place(host: Option<&str>) -> DockerHost<'_> {
     let files = [
         (
             ".env",
@@ -79,7 +79,7 @@ fn place(host: Option<&str>) -> Place<'_> {
         ),
     ];
     let files = files.map(|(path, digest)| (path.to_owned(), digest.to_owned()));
-    Place {
+    DockerHost {
         host,
         project: ComposeFile::read(PROJECT).unwrap(),
         folder: Folder {
@@ -87,11 +87,11 @@ fn place(host: Option<&str>) -> Place<'_> {
             ..Folder::default()
         },
 
-        ..Place::default()
+        ..DockerHost::default()
     }
 }
 
-impl Place<'_> {
+impl DockerHost<'_> {
     fn with_answer(&self, plan: &Plan, answer: &str) -> (Vec<Finding>, BTreeSet<String>) {
         self.compare(
             plan,
@@ -109,7 +109,7 @@ fn found(answer: &str) -> Vec<(Kind, String)> {
     let (findings, _) = place.with_answer(&plan(On::Hosts), answer);
     let findings = findings.into_iter();
     findings
-        .map(|finding| (finding.kind, finding.says))
+        .map(|finding| (finding.kind, finding.message))
         .collect()
 }
 
@@ -136,7 +136,7 @@ fn a_worker_is_reported_between_two_crashes() {
 fn each_difference_is_found() {
     let findings = found(ANSWER);
     assert!(findings.is_empty(), "{findings:?}");
-    for (from, to, kind, says) in [
+    for (from, to, kind, expected) in [
         (
             "(healthy)",
             "(unhealthy)",
@@ -158,37 +158,37 @@ fn each_difference_is_found() {
         (
             "\tredis:7.2.17-alpine\tae2f",
             "\tredis:7.2.5-alpine\tae2f",
-            Kind::Differs,
+            Kind::Drifted,
             "redis-1 on node-1 runs redis:7.2.5-alpine instead of redis:7.2.17-alpine",
         ),
         (
             "redis-1 ae2f",
             "redis-1 ffff",
-            Kind::Differs,
+            Kind::Drifted,
             "redis-1 on node-1 was made from older files",
         ),
         (
             "==> services 0\n",
             "==> services 15\nrequired variable REDIS_PASSWORD is missing a value: run cargo xtask secrets mini\n==> others 0\n",
-            Kind::Differs,
+            Kind::Drifted,
             "compose cannot read the files on node-1: required variable REDIS_PASSWORD is missing a value: run cargo xtask secrets mini",
         ),
         (
             "==> services 0\n",
             "9\told-1\trunning\tUp 2 days\tredis:7\tff\t\n==> services 0\n",
-            Kind::Differs,
+            Kind::Drifted,
             "old-1 on node-1 is no longer described",
         ),
         (
             "7d450a25",
             "ffffffff",
-            Kind::Differs,
+            Kind::Drifted,
             "files on node-1 differ from the committed ones: config/redis-1/redis/redis.conf",
         ),
         (
             "==> system 0\n",
             "==> system 1\nsha256sum: ",
-            Kind::Differs,
+            Kind::Drifted,
             "/etc/sysctl.d/60-lurus-mini.conf on node-1 differs from the committed one",
         ),
         (
@@ -200,7 +200,7 @@ fn each_difference_is_found() {
     ] {
         let answer = ANSWER.replacen(from, to, 1);
         assert_ne!(answer, ANSWER, "{from}");
-        assert_eq!(found(&answer), [(kind, says.to_owned())], "{from}");
+        assert_eq!(found(&answer), [(kind, expected.to_owned())], "{from}");
     }
 }
 
@@ -211,10 +211,10 @@ fn a_task_that_failed_or_is_paused_is_found() {
     cluster.add(report.schedule("03:00"));
     let plan = lurus_spec::compile(&cluster).unwrap().plans.remove("hosts");
     let plan = plan.unwrap();
-    let asked =
-        |host| topic::questions(&plan, On::Hosts, host, &[Topic::Drift(&FileTree::new())]).script();
-    assert!(asked("node-1").contains("lurus-mini-report.timer"));
-    assert!(!asked("node-2").contains("systemctl"));
+    let probes =
+        |host| topic::queries(&plan, On::Hosts, host, &[Topic::Drift(&FileTree::new())]).script();
+    assert!(probes("node-1").contains("lurus-mini-report.timer"));
+    assert!(!probes("node-2").contains("systemctl"));
     // As systemd 252 answers.
     let units = "\
 ==> tasks 0
@@ -231,12 +231,12 @@ UnitFileState=enabled
         let (findings, _) = place(Some("node-1")).with_answer(&plan, &answer);
         let findings = findings.into_iter();
         findings
-            .map(|finding| (finding.says, finding.types.concat()))
+            .map(|finding| (finding.message, finding.fix_commands.concat()))
             .collect::<Vec<_>>()
     };
     assert_eq!(found("", ""), []);
-    let check = |from: &str, to: &str, says: &str, types: &str| {
-        assert_eq!(found(from, to), [(says.to_owned(), types.to_owned())]);
+    let check = |from: &str, to: &str, expected: &str, types: &str| {
+        assert_eq!(found(from, to), [(expected.to_owned(), types.to_owned())]);
     };
     check(
         "Result=success",
@@ -263,7 +263,7 @@ fn the_loaded_packet_filter_is_compared() {
     let other = after.replacen(ssh, "\t\ttcp dport 9999 accept\n", 1);
     check(
         &format!("==> loaded 0\n{other}"),
-        Kind::Differs,
+        Kind::Drifted,
         "the firewall of node-1: `tcp dport 9999 accept` is not described, `tcp dport 22 accept` is missing",
     );
     let (_, rest) = after.split_once("==> files").unwrap();
@@ -271,7 +271,7 @@ fn the_loaded_packet_filter_is_compared() {
         "Error: No such file or directory\nlist table inet lurus-mini\n                ^^^^^^^^^^";
     check(
         &format!("==> loaded 1\n{none}\n==> files{rest}"),
-        Kind::Differs,
+        Kind::Drifted,
         "node-1 has not loaded its firewall rules",
     );
     let refused = "sudo: a terminal is required to read the password\nsudo: a password is required";
@@ -308,11 +308,11 @@ impl Site {
             fs_err::write(path, &file.text).unwrap();
         }
         let workspace = Workspace::new(crate::Spec::default(), Some(generated)).unwrap();
-        secrets::keep(
+        secrets::reconcile(
             &workspace,
             &compiled,
             secrets::Scope::Deployed,
-            secrets::Absent::Named,
+            secrets::MissingPolicy::Named,
         )
         .unwrap();
         let servers = Servers::deployed(&workspace.generated.join("shop"));
@@ -333,26 +333,26 @@ impl Site {
         self.servers
             .sh(&format!("here={}\n{script}", here.display()));
         let plan = &self.compiled.plans["hosts"];
-        let mut places = places(&self.workspace, &self.compiled, On::Hosts).unwrap();
+        let mut places = docker_hosts(&self.workspace, &self.compiled, On::Hosts).unwrap();
         places[0].project = ComposeFile::default();
-        let observer = Observer::through(plan, On::Hosts, |line| self.servers.ask(line));
+        let observer = Observer::with_runner(plan, On::Hosts, |line| self.servers.ask(line));
         let topics = [
             Topic::Containers,
             Topic::Digests,
             Topic::Drift(&self.compiled.tree),
         ];
         let observed = observer.only(["node-1"]).observe(&topics);
-        assert_eq!(observed.silent, BTreeMap::new());
-        let findings = of_places(plan, &places, &observed).findings.into_iter();
+        assert_eq!(observed.unreachable, BTreeMap::new());
+        let findings = from_hosts(plan, &places, &observed).findings.into_iter();
         findings
-            .map(|finding| (finding.says, finding.types.concat()))
+            .map(|finding| (finding.message, finding.fix_commands.concat()))
             .collect()
     }
 
     #[track_caller]
-    fn finds(&self, script: &str, says: &str, hint: &str) {
+    fn finds(&self, script: &str, expected: &str, hint: &str) {
         let found = self.after(script);
-        let fits = matches!(&found[..], [(own, types)] if own.contains(says) && types == hint);
+        let fits = matches!(&found[..], [(own, types)] if own.contains(expected) && types == hint);
         assert!(fits, "{found:#?}");
     }
 }
@@ -440,8 +440,8 @@ fn only_the_unfinished_rollout_starts_its_members() {
     let (findings, _) = place(Some("node-1")).with_answer(&plan(On::Hosts), &answer);
     let created = findings
         .iter()
-        .find(|one| one.says == "redis-1 on node-1: created");
-    assert_eq!(created.unwrap().types, ["cargo xtask rollout mini"]);
+        .find(|one| one.message == "redis-1 on node-1: created");
+    assert_eq!(created.unwrap().fix_commands, ["cargo xtask rollout mini"]);
 }
 
 #[test]
@@ -451,8 +451,8 @@ fn a_new_member_needs_the_new_files() {
     let answer = lines.join("\n").replace("7d450a25", "ffffffff");
     let (findings, _) = place(Some("node-1")).with_answer(&plan(On::Hosts), &answer);
     let mut findings = findings.iter();
-    let new = findings.find(|finding| finding.says == "redis-1 on node-1: not created");
-    assert_eq!(new.unwrap().types, ["cargo xtask rollout mini"]);
+    let new = findings.find(|finding| finding.message == "redis-1 on node-1: not created");
+    assert_eq!(new.unwrap().fix_commands, ["cargo xtask rollout mini"]);
 }
 
 #[test]
@@ -460,20 +460,27 @@ fn what_ends_a_difference_is_typed_once() {
     let answer = ANSWER.replace("redis:7.2.17-alpine", "redis:7.2.5-alpine");
     let (findings, _) = place(None).with_answer(&plan(On::Local), &answer);
     assert_eq!(findings.len(), 2);
-    let said = text(&findings);
-    assert!(said.ends_with("\n    cargo xtask up mini\n"), "{said}");
-    assert_eq!(said.matches("cargo xtask up mini").count(), 1, "{said}");
+    let message = text(&findings);
+    assert!(
+        message.ends_with("\n    cargo xtask up mini\n"),
+        "{message}"
+    );
+    assert_eq!(
+        message.matches("cargo xtask up mini").count(),
+        1,
+        "{message}"
+    );
 
     let (findings, _) = place(Some("node-1")).with_answer(&plan(On::Hosts), &answer);
     let typed = Hosts::exchange(&plan(On::Hosts), "node-1", "redis-1 redis-form");
-    assert_eq!(findings[0].types[0], typed);
+    assert_eq!(findings[0].fix_commands[0], typed);
 }
 
 #[test]
 fn a_replaced_image_needs_a_forced_recreation() {
     let answer = ANSWER.replace("redis:7.2.17-alpine", "sha256:a2b973892cf2");
     let (findings, _) = place(Some("node-1")).with_answer(&plan(On::Hosts), &answer);
-    let typed = &findings[0].types[0];
+    let typed = &findings[0].fix_commands[0];
     assert!(
         typed.ends_with(" --force-recreate redis-1 redis-form"),
         "{typed}"
@@ -487,7 +494,7 @@ fn what_is_left_here_of_a_cluster_that_has_only_hosts_is_taken_down() {
     place.project = ComposeFile::default();
     let (findings, _) = place.with_answer(&plan(On::Local), ANSWER);
     assert_eq!(findings.len(), 2, "{findings:?}");
-    assert_eq!(findings[0].types, ["cargo xtask down mini"]);
+    assert_eq!(findings[0].fix_commands, ["cargo xtask down mini"]);
 }
 
 #[test]
@@ -495,7 +502,7 @@ fn products_report_their_own_drift() {
     let mut plan = plan(On::Hosts);
     let member = plan.workloads[0].members[0].name.clone();
     let component = plan.workloads[0].component.clone();
-    let comparison = Comparison {
+    let comparison = DriftCheck {
         what: "databases and roles".into(),
         members: vec![member.clone()],
         command: vec!["compare".to_owned()],
@@ -506,19 +513,19 @@ fn products_report_their_own_drift() {
 
     let findings = compared(Ok("role a is not there\nrole b is not described\tdrop b\n"));
     assert_eq!(
-        findings[0].says,
+        findings[0].message,
         format!("{component}: role a is not there")
     );
-    assert!(findings[0].types.is_empty());
+    assert!(findings[0].fix_commands.is_empty());
     assert!(
-        findings[1].types[0].contains("sh -c 'drop b'"),
+        findings[1].fix_commands[0].contains("sh -c 'drop b'"),
         "{findings:?}"
     );
 
     let findings = compared(Err("no primary"));
-    let says = format!("{component}: cannot compare databases and roles: no primary");
+    let message = format!("{component}: cannot compare databases and roles: no primary");
     assert!(
-        findings.iter().any(|finding| finding.says == says),
+        findings.iter().any(|finding| finding.message == message),
         "{findings:?}"
     );
 }
@@ -526,7 +533,7 @@ fn products_report_their_own_drift() {
 /// The findings if only this member runs, and gives this answer to its first comparison.
 fn compare(plan: &Plan, member: &str, answer: Result<&str, &str>) -> Vec<Finding> {
     let (code, Ok(text) | Err(text)) = (u8::from(answer.is_err()), answer);
-    let observer = Observer::through(plan, On::Hosts, |_| {
+    let observer = Observer::with_runner(plan, On::Hosts, |_| {
         Ok(format!("==> 0 {code}\n{text}\n==> clock 0\n1"))
     });
     products::compare(
@@ -542,8 +549,8 @@ fn during_a_change_no_cure_goes_around_the_lock() {
     let answer = "web-1 is drained\tsh enable web-1\npg-2 is stuck\tprocedure rebuild pg-2\n";
     let mut found = compare(plan, "pg-1", Ok(answer));
     assert!(text(&found).contains("enable web-1"));
-    found.iter_mut().for_each(Finding::keep_only_checked_cures);
-    let said = text(&found);
-    assert!(!said.contains("enable web-1"), "{said}");
-    assert!(said.contains("web-1 is drained") && said.contains("run shop rebuild pg-2"));
+    found.iter_mut().for_each(Finding::retain_safe_advice);
+    let message = text(&found);
+    assert!(!message.contains("enable web-1"), "{message}");
+    assert!(message.contains("web-1 is drained") && message.contains("run shop rebuild pg-2"));
 }

@@ -8,7 +8,7 @@ use lurus_spec::plan::{Plan, Probe};
 use lurus_spec::settings::NAME;
 use lurus_spec::targets::compose::{ComposeFile, Container, ObservedContainer, digests};
 use lurus_spec::targets::hosts::Hosts;
-use lurus_spec::targets::hosts::queries::Questions;
+use lurus_spec::targets::hosts::queries::Queries;
 
 use super::group_of;
 use super::sums;
@@ -28,11 +28,11 @@ impl HostFacts {
             docker_error: docker_error.map(|why| reason(why).to_owned()),
             ..Self::default()
         };
-        facts.must_be_known(&replies)?;
+        facts.ensure_known(&replies)?;
         // This machine is not asked, and a host that refuses `sudo` says only that.
         if replies.get("clock").is_some() {
             let clock = replies.output("clock")?.parse::<i64>();
-            facts.ahead = clock.map_err(|_| "it does not tell its time")? - now();
+            facts.clock_skew = clock.map_err(|_| "it does not tell its time")? - now();
         }
         facts.folder = replies.output("folder")?.to_owned();
         facts.history = History::read(replies.output("history")?);
@@ -44,13 +44,13 @@ impl HostFacts {
         facts.read_system(&replies)?;
         if replies.get("installed").is_some() {
             facts.read_deployment(plan, &replies)?;
-            facts.must_know_members(host, &replies)?;
+            facts.ensure_members_known(host, &replies)?;
         }
         Ok(Self { replies, ..facts })
     }
 
     /// Fails if a missing answer would be taken for an empty one.
-    fn must_be_known(&self, replies: &Replies) -> Result<(), String> {
+    fn ensure_known(&self, replies: &Replies) -> Result<(), String> {
         let is_tolerated = |name: &&str| match *name {
             // Its instances are unknown then, which must not block every change of the host.
             "readiness" => true,
@@ -63,7 +63,7 @@ impl HostFacts {
         if let Some(name) = replies.timed_out().find(|name| !is_tolerated(name)) {
             return Err(format!(
                 "no answer within {} s, when asked for `{name}`",
-                Questions::SECONDS
+                Queries::SECONDS
             ));
         }
         Ok(())
@@ -131,7 +131,7 @@ impl HostFacts {
         let optional = |name| if_any(replies, name).trim();
         let sizes = BTreeMap::from_iter(pairs(output("sizes")?));
         let size = |name: &str| sizes.get(name)?.parse::<u64>().ok();
-        self.room = size("room").map(|kib| kib / 1024);
+        self.free_disk_mib = size("room").map(|kib| kib / 1024);
         self.capacity = Capacity {
             cores: size("cores").and_then(|cores| cores.try_into().ok()),
             memory: size("memory").map(|kib| kib * 1024),
@@ -146,7 +146,7 @@ impl HostFacts {
             .collect();
         self.exposure = Exposure::read(output("interfaces")?, optional("logins"));
         self.machine = output("machine")?.to_owned();
-        self.has_engine = !optional("compose").is_empty() && !optional("engine").is_empty();
+        self.has_docker = !optional("compose").is_empty() && !optional("engine").is_empty();
         self.project = optional("project").to_owned();
         self.certificates = owned(sums(replies.printed("certificates-in-use")));
         self.k3s = optional("k3s").to_owned();
@@ -174,17 +174,17 @@ impl HostFacts {
         }
         let settings = [&installed, &self.runs].map(|files| files.get(NAME).cloned());
         self.settings = settings.into_iter().flatten().collect();
-        self.remembered =
+        self.interrupted_settings =
             BTreeSet::from_iter(files(replies.output("remembered")?).values().cloned());
-        self.remembered.retain(|text| !text.is_empty());
+        self.interrupted_settings.retain(|text| !text.is_empty());
         self.renewed = lines(if_any(replies, "renewed"));
         self.drift = lines(replies.output("drift")?);
-        // A host without Docker has none of these. `must_know_members` refuses any other failure.
+        // A host without Docker has none of these. `ensure_members_known` refuses any other failure.
         self.volumes = lines(if_any(replies, "volumes"));
         if_any(replies, "encryption").clone_into(&mut self.encryption);
         let home = Hosts::folder(plan);
         let elsewhere = pairs(if_any(replies, "origins")).filter(|(_, folder)| *folder != home);
-        self.elsewhere = elsewhere.map(|(member, _)| member.to_owned()).collect();
+        self.foreign_containers = elsewhere.map(|(member, _)| member.to_owned()).collect();
         let served = pairs(replies.output("served")?);
         self.served = served
             .map(|(name, state)| (name.to_owned(), state == "valid"))
@@ -199,8 +199,8 @@ impl HostFacts {
     }
 
     /// A rollout installs a Docker that is missing. One that fails says nothing about members, which run without it under `live-restore`.
-    fn must_know_members(&self, host: &str, replies: &Replies) -> Result<(), String> {
-        if !self.has_engine {
+    fn ensure_members_known(&self, host: &str, replies: &Replies) -> Result<(), String> {
+        if !self.has_docker {
             if if_any(replies, "compose").is_empty() || self.project.is_empty() {
                 return Ok(());
             }
@@ -252,7 +252,7 @@ pub(in crate::observe) fn is_in_doubt(replies: &Replies) -> bool {
         || checks.any(|health| ["unhealthy", Container::UNANSWERED].contains(&health))
 }
 
-/// The output of a command that fails if the host lacks its program or its file. [`HostFacts::must_be_known`] has ruled out a timeout.
+/// The output of a command that fails if the host lacks its program or its file. [`HostFacts::ensure_known`] has ruled out a timeout.
 fn if_any<'r>(replies: &'r Replies, name: &str) -> &'r str {
     replies.get(name).and_then(Result::ok).unwrap_or_default()
 }

@@ -5,16 +5,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use lurus_spec::plan::condition::Condition;
 use lurus_spec::plan::{Member, Workload};
 
-use super::Vitals;
-use crate::observe::drift::few;
+use super::HealthReport;
+use crate::observe::drift::abbreviate;
 
 /// Whether a condition names the intended primaries of a group's shards. Others may have those roles now, which the store reports itself.
 fn counts_primaries(condition: &Condition, members: &[(&Workload, &Member)]) -> bool {
     let is_part = |group: &Workload| group.leads.is_some() && members.len() < group.members.len();
-    condition.at_least > 1 && members.iter().all(|(group, _)| is_part(group))
+    condition.minimum > 1 && members.iter().all(|(group, _)| is_part(group))
 }
 
-impl Vitals<'_> {
+impl HealthReport<'_> {
     /// A sentence for each such host.
     pub(super) fn risks(&self) -> Vec<String> {
         let places = BTreeMap::from_iter(self.plan.members().map(|both| (&both.1.name, both)));
@@ -24,7 +24,7 @@ impl Vitals<'_> {
                 component,
                 what,
                 of,
-                at_least,
+                minimum,
                 ..
             } = condition;
             let described = Vec::from_iter(of.iter().filter_map(|name| places.get(name).copied()));
@@ -34,7 +34,7 @@ impl Vitals<'_> {
             let mut counted = described.clone();
             counted.retain(|(group, one)| self.serves(group, one.name.as_str()));
             // It has stopped already, which other findings say.
-            if counted.len() < *at_least {
+            if counted.len() < *minimum {
                 continue;
             }
             for host in BTreeSet::from_iter(counted.iter().map(|(_, one)| one.host.as_str())) {
@@ -43,7 +43,7 @@ impl Vitals<'_> {
                         .iter()
                         .filter(|(_, one)| one.host.as_str() != host)
                         .count()
-                        >= *at_least
+                        >= *minimum
                 };
                 if survives(&described) && !survives(&counted) {
                     reasons
@@ -55,7 +55,7 @@ impl Vitals<'_> {
         }
         let sentences = reasons
             .iter()
-            .map(|(host, all)| format!("{host} must not fail now: {}", few(all)));
+            .map(|(host, all)| format!("{host} must not fail now: {}", abbreviate(all)));
         sentences.collect()
     }
 }

@@ -4,12 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use lurus_spec::plan::{Kind, Workload};
 
-use super::Vitals;
-use crate::observe::drift::few;
+use super::HealthReport;
+use crate::observe::drift::abbreviate;
 use crate::observe::history::History;
 use crate::system::terminal::{WARNING, columns};
 
-pub(crate) fn text(vitals: &Vitals<'_>) -> String {
+pub(crate) fn text(vitals: &HealthReport<'_>) -> String {
     if vitals.running.is_empty() {
         return String::new();
     }
@@ -30,7 +30,7 @@ pub(crate) fn text(vitals: &Vitals<'_>) -> String {
     out + &columns(&table)
 }
 
-fn rows(vitals: &Vitals<'_>) -> Vec<(String, String)> {
+fn rows(vitals: &HealthReport<'_>) -> Vec<(String, String)> {
     let plan = vitals.plan;
     let mut rows = Vec::new();
     for step in &plan.order {
@@ -49,7 +49,7 @@ fn rows(vitals: &Vitals<'_>) -> Vec<(String, String)> {
     let mut row = |name: &str, value| rows.push((name.to_owned(), value));
     for address in plan.floating.iter().map(|floating| floating.ip.to_string()) {
         if let Some(hosts) = vitals.holders(&address).filter(|hosts| !hosts.is_empty()) {
-            row("virtual IP", format!("{address} on {}", few(&hosts)));
+            row("virtual IP", format!("{address} on {}", abbreviate(&hosts)));
         }
     }
     if let Some(disk) = vitals.disks().last() {
@@ -71,7 +71,7 @@ fn rows(vitals: &Vitals<'_>) -> Vec<(String, String)> {
     {
         if let Ok(days) = days.parse() {
             left.entry(name)
-                .and_modify(|least| *least = i64::min(*least, days))
+                .and_modify(|min| *min = i64::min(*min, days))
                 .or_insert(days);
         }
     }
@@ -80,7 +80,7 @@ fn rows(vitals: &Vitals<'_>) -> Vec<(String, String)> {
         left.sort_by_key(|(_, days)| *days);
         row(
             "certificates",
-            few(&Vec::from_iter(left.iter().map(
+            abbreviate(&Vec::from_iter(left.iter().map(
                 |(name, days)| match days {
                     ..0 => format!("{name}: expired"),
                     0 => format!("{name}: no full day left"),
@@ -110,7 +110,7 @@ fn rows(vitals: &Vitals<'_>) -> Vec<(String, String)> {
     rows
 }
 
-fn of_group(vitals: &Vitals<'_>, group: &Workload) -> Vec<String> {
+fn of_group(vitals: &HealthReport<'_>, group: &Workload) -> Vec<String> {
     let names = || group.members.iter().map(|member| member.name.as_str());
     let serves = |name: &&str| vitals.serves(group, name);
     let state = if group.gate.is_some() { "ready" } else { "up" };
@@ -165,7 +165,7 @@ fn of_group(vitals: &Vitals<'_>, group: &Workload) -> Vec<String> {
         (true, None) => Vec::from_iter(is_store.then_some(serving)),
         (false, _) => said
             .iter()
-            .map(|(line, members)| format!("{}: {line}", few(members)))
+            .map(|(line, members)| format!("{}: {line}", abbreviate(members)))
             .collect(),
     }
 }

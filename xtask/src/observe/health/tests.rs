@@ -42,8 +42,9 @@ fn running(plan: &Plan, runs: impl Fn(&str) -> bool) -> Observed {
 #[test]
 fn the_hosts_that_stand_in_for_a_member_must_not_fail() {
     let plan = &crate::fixture::minimal().plans["hosts"];
-    let risks =
-        |down: &[&str]| Vitals::of(plan, &running(plan, |member| !down.contains(&member))).risks();
+    let risks = |down: &[&str]| {
+        HealthReport::of(plan, &running(plan, |member| !down.contains(&member))).risks()
+    };
     assert_eq!([risks(&[]), risks(&["etcd-1", "etcd-2"])].concat(), [""; 0]);
     let voters = risks(&["etcd-2"]);
     assert_eq!(voters.len(), 2, "{voters:?}");
@@ -65,13 +66,13 @@ fn causes_come_before_effects_and_silence_is_no_answer() {
     });
     observed.hosts.get_mut("node-1").unwrap().replies = Replies::read(&answer);
     observed
-        .silent
+        .unreachable
         .insert("node-2".to_owned(), "no answer".to_owned());
-    let vitals = Vitals::of(plan, &observed);
+    let vitals = HealthReport::of(plan, &observed);
     let causes = vitals
         .causes(&[])
         .into_iter()
-        .map(|one| format!("{}: {}", one.kind, one.says));
+        .map(|one| format!("{}: {}", one.kind, one.message));
     assert_eq!(
         Vec::from_iter(causes),
         [
@@ -105,7 +106,7 @@ fn causes_come_before_effects_and_silence_is_no_answer() {
 fn a_store_that_is_down_keeps_its_row() {
     let compiled = crate::fixture::minimal();
     let plan = &compiled.plans["hosts"];
-    let table = table::text(&Vitals::of(
+    let table = table::text(&HealthReport::of(
         plan,
         &running(plan, |name| name == "haproxy-3"),
     ));
@@ -130,13 +131,13 @@ fn checks_that_time_out_are_no_outage() {
              ==> link.node-1 124\n\n==> readiness 124\n\n==> summary.pg-{number} 137\n\n"
         ));
     }
-    let vitals = Vitals::of(plan, &observed);
+    let vitals = HealthReport::of(plan, &observed);
     let causes = vitals.causes(&[]);
     assert_eq!(
         Vec::from_iter(causes.iter().map(|one| one.kind)),
         [Kind::Unknown; 3]
     );
-    assert!(causes[0].says.starts_with("node-1 may be overloaded"));
+    assert!(causes[0].message.starts_with("node-1 may be overloaded"));
     let table = table::text(&vitals);
     for group in ["etcd", "pg", "web"] {
         let mut rows = table.lines();

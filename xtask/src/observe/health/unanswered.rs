@@ -2,15 +2,15 @@
 
 use lurus_spec::plan::{Member, Workload};
 
-use super::{CHECKS, Vitals};
-use crate::observe::drift::{Finding, Kind, few};
+use super::{CHECKS, HealthReport};
+use crate::observe::drift::{Finding, Kind, abbreviate};
 use crate::observe::facts::read::readiness;
 use crate::observe::reply::Reply;
 
 /// If more members of one host do not answer, the host is the likelier cause.
-const FEW: usize = 2;
+const MAX_UNRESPONSIVE: usize = 2;
 
-impl Vitals<'_> {
+impl HealthReport<'_> {
     /// Whether nothing shows that a member serves, and nothing that it does not.
     pub(super) fn is_unknown(&self, group: &Workload, member: &Member) -> bool {
         let (name, host) = (member.name.as_str(), member.host.as_str());
@@ -21,10 +21,10 @@ impl Vitals<'_> {
             let replies = &self.observed.hosts[host].replies;
             return self.running.contains_key(name) && readiness(replies).is_none();
         }
-        self.is_late(name)
+        self.timed_out(name)
     }
 
-    fn is_late(&self, member: &str) -> bool {
+    fn timed_out(&self, member: &str) -> bool {
         let is_late = |check: &&str| matches!(self.reply(check, member), Some(Reply::Unknown(_)));
         let has_failed = |check: &&str| self.failure(check, member).is_some();
         CHECKS.iter().any(is_late) && !CHECKS.iter().any(has_failed)
@@ -41,20 +41,20 @@ impl Vitals<'_> {
                 let name = one.name.as_str();
                 one.host.as_str() == host
                     && !is_known(name)
-                    && (self.is_unknown(group, one) || self.is_late(name))
+                    && (self.is_unknown(group, one) || self.timed_out(name))
             });
             let members = Vec::from_iter(members.map(|(_, one)| one.name.as_str()));
             let others = ["probes", "disks", "certificates"].into_iter();
             let others =
                 others.filter(|name| matches!(facts.replies.reply(name), Some(Reply::Unknown(_))));
-            let unknown = |says, types| Finding {
+            let unknown = |message, fix_commands| Finding {
                 subject: None,
                 kind: Kind::Unknown,
-                says,
-                types,
+                message,
+                fix_commands,
             };
             let mut unanswered = Vec::from_iter(others);
-            if members.len() > FEW {
+            if members.len() > MAX_UNRESPONSIVE {
                 unanswered.splice(..0, members);
             } else {
                 findings.extend(members.iter().map(|name| {
@@ -65,11 +65,11 @@ impl Vitals<'_> {
                 }));
             }
             if !unanswered.is_empty() {
-                let says = format!(
+                let message = format!(
                     "{host} may be overloaded: no answer from the checks of {}",
-                    few(&unanswered)
+                    abbreviate(&unanswered)
                 );
-                findings.push(unknown(says, Vec::new()));
+                findings.push(unknown(message, Vec::new()));
             }
         }
         findings

@@ -23,13 +23,16 @@ fn servers(docker: &str) -> Servers {
 fn a_round_is_one_call_and_a_silent_host_gets_only_the_first() {
     let servers = servers("case $2 in *-pg-2-*) exit 1 ;; esac");
     servers.sh("touch node-3/down");
-    let observer = Observer::through(plan(), On::Hosts, |line| servers.ask(line));
+    let observer = Observer::with_runner(plan(), On::Hosts, |line| servers.ask(line));
     let mut observed = observer.observe(&[Topic::Containers, Topic::Readiness, Topic::Digests]);
-    let (_, silent) = plan().member(&"pg-3".parse().unwrap()).unwrap();
-    let mut questions =
-        Question::roles(plan().members().filter(|(_, one)| one.host != silent.host));
-    questions.extend(Question::alerts(plan(), |_| true));
-    questions.push(Question::new("any", silent, Vec::new()));
+    let (_, unreachable) = plan().member(&"pg-3".parse().unwrap()).unwrap();
+    let mut questions = Query::roles(
+        plan()
+            .members()
+            .filter(|(_, one)| one.host != unreachable.host),
+    );
+    questions.extend(Query::alerts(plan(), |_| true));
+    questions.push(Query::new("any", unreachable, Vec::new()));
     observer.ask(&mut observed, &questions);
 
     assert_eq!(
@@ -42,7 +45,7 @@ fn a_round_is_one_call_and_a_silent_host_gets_only_the_first() {
     );
     let why = "Connection timed out".to_owned();
     assert_eq!(
-        observed.reply("any", silent),
+        observed.reply("any", unreachable),
         Some(&Reply::Unknown(why.clone()))
     );
     assert!(observed.alerts.is_some() && !observed.states(plan()).contains_key("pg-3"));
@@ -74,10 +77,11 @@ fn questions_run_side_by_side_each_until_its_own_limit() {
     ];
     servers.sh("mkfifo pipe");
     let questions = cases.each_ref().map(|(command, seconds, _)| {
-        Question::new(command, member, vec![Text::literal(command)]).within(*seconds)
+        Query::new(command, member, vec![Text::literal(command)]).within(*seconds)
     });
     let mut observed = Observed::default();
-    Observer::through(plan(), On::Hosts, |line| servers.ask(line)).ask(&mut observed, &questions);
+    Observer::with_runner(plan(), On::Hosts, |line| servers.ask(line))
+        .ask(&mut observed, &questions);
     for (command, _, reply) in &cases {
         assert_eq!(observed.reply(command, member), Some(reply));
     }
@@ -127,9 +131,9 @@ fn the_files_of_an_unfinished_rollout_arrive_unchanged_and_without_secrets() {
         echo old >shop.state/former-settings/1f
         (cd shop && find . -type f | cut -c 3-) >shop.state/brought
     ");
-    let observer = Observer::through(plan(), On::Hosts, |line| servers.ask(line));
+    let observer = Observer::with_runner(plan(), On::Hosts, |line| servers.ask(line));
     let observed = observer.observe(&[Topic::Deployment, Topic::Digests]);
-    assert_eq!(observed.silent, BTreeMap::new());
+    assert_eq!(observed.unreachable, BTreeMap::new());
     let (facts, empty) = (&observed.hosts["node-1"], &observed.hosts["node-2"]);
     assert_eq!(facts.runs["config/a b"], " a\n\n==> clock 1\nb");
     let versions = [&facts.runs, &facts.attempts[0], &facts.attempts[1]];
@@ -137,7 +141,7 @@ fn the_files_of_an_unfinished_rollout_arrive_unchanged_and_without_secrets() {
         versions.map(|files| files["config/empty"].as_str()),
         ["", "new\n", ""]
     );
-    assert_eq!(Vec::from_iter(&facts.remembered), ["old\n"]);
+    assert_eq!(Vec::from_iter(&facts.interrupted_settings), ["old\n"]);
     assert!(facts.is_unfinished && facts.secrets.contains_key("A"));
     assert!(!format!("{facts:?}").contains("hunter2"));
     assert!(!empty.is_unfinished && !empty.has_cluster() && empty.runs.is_empty());
@@ -155,11 +159,12 @@ fn a_missing_answer_is_not_an_empty_one() {
         ("==> clock", "", Some("ended early")),
         ("\n1000", "\nnoon", Some("does not tell its time")),
     ] {
-        let observer = Observer::through(plan(), On::Hosts, |_| Ok(healthy.replacen(from, to, 1)));
+        let observer =
+            Observer::with_runner(plan(), On::Hosts, |_| Ok(healthy.replacen(from, to, 1)));
         let observed = observer.observe(&[]);
         match why {
-            Some(why) => assert!(observed.silent["node-1"].contains(why), "{observed:?}"),
-            None => assert!(observed.hosts["node-1"].ahead < -1_000_000),
+            Some(why) => assert!(observed.unreachable["node-1"].contains(why), "{observed:?}"),
+            None => assert!(observed.hosts["node-1"].clock_skew < -1_000_000),
         }
     }
 }
@@ -177,7 +182,7 @@ echo '==> sizes 0'
         let replies = Replies::read(&remote::ask(&script).unwrap());
         let facts = HostFacts::read(plan(), "node-1", replies).unwrap();
         assert_eq!(
-            (facts.room, facts.capacity.disk),
+            (facts.free_disk_mib, facts.capacity.disk),
             (Some(room), Some(9999 * 1024))
         );
     }
@@ -216,7 +221,7 @@ fn a_check_without_an_answer_is_repeated_and_then_unknown() {
         (always(&says("NaN")), Some(("web-1", Unknown))),
     ] {
         let calls = AtomicUsize::new(0);
-        let observer = Observer::through(plan(), On::Hosts, |_| {
+        let observer = Observer::with_runner(plan(), On::Hosts, |_| {
             Ok(rounds[calls.fetch_add(1, Ordering::Relaxed)].clone())
         });
         let facts = observer.facts("node-1", &[]).unwrap();
@@ -239,8 +244,9 @@ fn a_check_without_an_answer_is_repeated_and_then_unknown() {
 
 #[test]
 fn an_answer_of_kubernetes_that_cannot_be_read_leaves_its_pods_unknown() {
-    let pods =
-        |answer: &str| Observer::through(plan(), On::Hosts, |_| Ok(answer.to_owned())).ready_pods();
+    let pods = |answer: &str| {
+        Observer::with_runner(plan(), On::Hosts, |_| Ok(answer.to_owned())).ready_pods()
+    };
     assert!(pods("<html>").is_err());
     assert_eq!(pods(r#"{"items": []}"#), Ok(BTreeMap::new()));
 }

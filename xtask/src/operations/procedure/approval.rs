@@ -43,7 +43,7 @@ impl Approval {
         }
     }
 
-    pub(super) fn must_name(&self, name: &str) -> Result<(), Failure> {
+    pub(super) fn confirm_name(&self, name: &str) -> Result<(), Failure> {
         match &self.confirm {
             Some(other) if other != name => Err(Failure::Usage(format!(
                 "nothing was changed: `--confirm` names {other}, but this command changes {name}"

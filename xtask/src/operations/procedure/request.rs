@@ -6,7 +6,7 @@ use lurus_spec::plan::automation::{Automation, ParameterKind, Values};
 use lurus_spec::targets::hosts::quoted;
 
 use super::time;
-use crate::operations::members::{Running, named};
+use crate::operations::members::{RunningCluster, named};
 use crate::system::outcome::Failure;
 
 #[derive(Clone)]
@@ -18,7 +18,7 @@ pub(crate) struct Request {
     pub(crate) noun: String,
     /// `None` for the only one that fits.
     pub(crate) subject: Option<String>,
-    given: Values,
+    arguments: Values,
     /// The command line that asks for the same again.
     pub(crate) typed: String,
 }
@@ -27,11 +27,11 @@ impl Request {
     pub(crate) fn new(
         command: &'static str,
         verb: &str,
-        cluster: &Running,
+        cluster: &RunningCluster,
         subject: Option<&str>,
     ) -> Self {
-        let words = ["cargo", "xtask", command, cluster.plan.folder.as_str()].into_iter();
-        let words = words
+        let args = ["cargo", "xtask", command, cluster.plan.folder.as_str()].into_iter();
+        let args = args
             .chain((command == "run").then_some(verb))
             .chain(subject);
         Self {
@@ -39,14 +39,14 @@ impl Request {
             verb: verb.to_owned(),
             noun: if command == "run" { verb } else { command }.to_owned(),
             subject: subject.map(str::to_owned),
-            given: Values::new(),
-            typed: quoted(&Vec::from_iter(words.chain(["--on", cluster.on.name()]))),
+            arguments: Values::new(),
+            typed: quoted(&Vec::from_iter(args.chain(["--on", cluster.on.name()]))),
         }
     }
 
     pub(crate) fn option(mut self, name: &str, value: Option<&str>) -> Self {
         if let Some(value) = value {
-            self.given.insert(name.to_owned(), value.to_owned());
+            self.arguments.insert(name.to_owned(), value.to_owned());
             self.typed += &match self.command {
                 "run" => format!(" --set {name}={}", quoted(&[value])),
                 _ if value.starts_with('-') => format!(" --{name}={}", quoted(&[value])),
@@ -65,7 +65,7 @@ impl Request {
         if values.len() > 1 {
             let has_empty = values.iter().any(String::is_empty);
             let lines = (!has_empty).then(|| values.join("\n"));
-            self.given
+            self.arguments
                 .insert(name.to_owned(), lines.unwrap_or_default());
         }
         self
@@ -73,7 +73,7 @@ impl Request {
 
     pub(crate) fn flag(mut self, name: &str, is_set: bool) -> Self {
         if is_set {
-            self.given.insert(name.to_owned(), "yes".to_owned());
+            self.arguments.insert(name.to_owned(), "yes".to_owned());
             self.typed += &format!(" --{name}");
         }
         self
@@ -83,7 +83,11 @@ impl Request {
     pub(super) fn id(&self, subject: &str) -> String {
         let mut id = format!("{} {subject}", self.verb);
         for part in ["database", "table"] {
-            id.extend(self.given.get(part).map(|name| format!(" {part}={name}")));
+            id.extend(
+                self.arguments
+                    .get(part)
+                    .map(|name| format!(" {part}={name}")),
+            );
         }
         id
     }
@@ -91,8 +95,11 @@ impl Request {
     /// The values that were given as a time such as `10 minutes ago`, which moves on. `now` is meant to.
     pub(super) fn relative_times(&self, values: &Values) -> Values {
         let relative = values.iter().filter(|(name, value)| {
-            let given = self.given.get(*name).filter(|given| given != value);
-            given.is_some_and(|text| text.trim().to_lowercase().ends_with(" ago"))
+            let provided = self
+                .arguments
+                .get(*name)
+                .filter(|provided| provided != value);
+            provided.is_some_and(|text| text.trim().to_lowercase().ends_with(" ago"))
         });
         relative
             .map(|(name, value)| (name.clone(), value.clone()))
@@ -101,13 +108,13 @@ impl Request {
 
     /// The procedures with its verb and its subject; never none.
     pub(crate) fn candidates<'p>(&self, plan: &'p Plan) -> Result<Vec<&'p Automation>, Failure> {
-        let all = plan.automations().map(|(_, own)| own);
-        let mut found = Vec::from_iter(all.filter(|own| own.verb == self.verb));
+        let all = plan.automations().map(|(_, automation)| automation);
+        let mut found = Vec::from_iter(all.filter(|automation| automation.verb == self.verb));
         let (cluster, noun, subjects) = (&plan.folder, &self.noun, subjects(&found));
-        found.retain(|own| {
+        found.retain(|automation| {
             self.subject
                 .as_ref()
-                .is_none_or(|name| *name == own.subject)
+                .is_none_or(|name| *name == automation.subject)
         });
         if !found.is_empty() {
             return Ok(found);
@@ -130,19 +137,30 @@ impl Request {
 
     pub(super) fn choose<'p>(&self, plan: &'p Plan) -> Result<&'p Automation, Failure> {
         let candidates = self.candidates(plan)?;
-        let fitting = Vec::from_iter(candidates.iter().copied().filter(|own| self.fits(own)));
+        let fitting = Vec::from_iter(
+            candidates
+                .iter()
+                .copied()
+                .filter(|automation| self.matches(automation)),
+        );
         match fitting[..] {
             [] => {
                 let usages = candidates
                     .iter()
-                    .filter_map(|own| own.usage(plan.folder.as_str()));
+                    .filter_map(|automation| automation.usage(plan.folder.as_str()));
                 Err(Failure::Usage(format!(
                     "no {} takes just these options; use one of:\n  {}",
                     self.noun,
                     Vec::from_iter(usages).join("\n  ")
                 )))
             }
-            [first, ..] if fitting.iter().all(|own| own.subject == first.subject) => Ok(first),
+            [first, ..]
+                if fitting
+                    .iter()
+                    .all(|automation| automation.subject == first.subject) =>
+            {
+                Ok(first)
+            }
             _ => Err(Failure::Usage(format!(
                 "{} has several stores: name {}",
                 plan.folder,
@@ -151,18 +169,19 @@ impl Request {
         }
     }
 
-    fn fits(&self, automation: &Automation) -> bool {
+    fn matches(&self, automation: &Automation) -> bool {
         let options = || {
             automation
                 .parameters
                 .iter()
-                .filter(|own| own.kind != ParameterKind::Found)
+                .filter(|parameter| parameter.kind != ParameterKind::Found)
         };
-        options().all(|own| !own.is_required || self.given.contains_key(&own.name))
+        options()
+            .all(|parameter| !parameter.is_required || self.arguments.contains_key(&parameter.name))
             && self
-                .given
+                .arguments
                 .keys()
-                .all(|name| options().any(|own| own.name == *name))
+                .all(|name| options().any(|parameter| parameter.name == *name))
     }
 
     /// The value of each parameter, and lines that say how times were understood.
@@ -174,18 +193,18 @@ impl Request {
         let (mut values, mut notes) = (Values::new(), String::new());
         for parameter in &automation.parameters {
             let name = &parameter.name;
-            let wrong = |why: &str| Failure::Usage(format!("nothing was changed: --{name}: {why}"));
-            let value = match (self.given.get(name), parameter.kind) {
+            let error = |why: &str| Failure::Usage(format!("nothing was changed: --{name}: {why}"));
+            let value = match (self.arguments.get(name), parameter.kind) {
                 (None, _) => String::new(),
                 // It would mean the same as no option, and often comes from a variable that is not set.
-                (Some(text), _) if text.is_empty() => return Err(wrong("its value is empty")),
+                (Some(text), _) if text.is_empty() => return Err(error("its value is empty")),
                 (Some(text), _) if text.contains('\0') => {
-                    return Err(wrong("its value is not text"));
+                    return Err(error("its value is not text"));
                 }
                 (Some(text), ParameterKind::Position) if is_position(text) => text.clone(),
                 (Some(text), ParameterKind::Time | ParameterKind::Position) => {
                     let (time, note) =
-                        time::past(text, &ZonedDateTime::now()).map_err(|why| wrong(&why))?;
+                        time::past(text, &ZonedDateTime::now()).map_err(|why| error(&why))?;
                     notes.extend(note);
                     time::for_programs(time)
                 }
@@ -193,12 +212,12 @@ impl Request {
                     let members = named(plan, &automation.subject)?;
                     let names = Vec::from_iter(members.iter().map(|(_, one)| one.name.as_str()));
                     if !names.contains(&text.as_str()) {
-                        return Err(wrong(&format!("name {}", names.join(" or "))));
+                        return Err(error(&format!("name {}", names.join(" or "))));
                     }
                     text.clone()
                 }
                 (Some(text), ParameterKind::Flag) if text != "yes" => {
-                    return Err(wrong("write `yes`, or leave it out"));
+                    return Err(error("write `yes`, or leave it out"));
                 }
                 (Some(text), ParameterKind::Text | ParameterKind::Flag | ParameterKind::Found) => {
                     text.clone()
@@ -213,19 +232,28 @@ impl Request {
 
 /// A line for each time among the values, in UTC and in this machine's zone.
 pub(super) fn echo(automation: &Automation, values: &Values) -> String {
-    let times = automation
-        .parameters
-        .iter()
-        .filter(|own| matches!(own.kind, ParameterKind::Time | ParameterKind::Position));
-    let lines = times.filter_map(|own| {
-        let time = time::for_people(values.get(&own.name)?.parse().ok()?, &ZonedDateTime::now());
-        Some(format!("{}: {time}\n", own.name))
+    let times = automation.parameters.iter().filter(|parameter| {
+        matches!(
+            parameter.kind,
+            ParameterKind::Time | ParameterKind::Position
+        )
+    });
+    let lines = times.filter_map(|parameter| {
+        let time = time::for_people(
+            values.get(&parameter.name)?.parse().ok()?,
+            &ZonedDateTime::now(),
+        );
+        Some(format!("{}: {time}\n", parameter.name))
     });
     lines.collect()
 }
 
 fn subjects(automations: &[&Automation]) -> String {
-    let mut names = Vec::from_iter(automations.iter().map(|own| own.subject.as_str()));
+    let mut names = Vec::from_iter(
+        automations
+            .iter()
+            .map(|automation| automation.subject.as_str()),
+    );
     names.sort_unstable();
     names.dedup();
     names.join(" or ")

@@ -11,10 +11,12 @@ pub(super) const PREFIX: &str = "restored.";
 
 /// The components that can be restored to a time.
 pub(super) fn stores(plan: &Plan) -> BTreeSet<&str> {
-    let all = plan.automations().map(|(_, own)| own);
-    all.filter(|own| own.verb == "restore" && own.parameters.iter().any(|one| one.name == "to"))
-        .map(|own| own.subject.as_str())
-        .collect()
+    let all = plan.automations().map(|(_, automation)| automation);
+    all.filter(|automation| {
+        automation.verb == "restore" && automation.parameters.iter().any(|one| one.name == "to")
+    })
+    .map(|automation| automation.subject.as_str())
+    .collect()
 }
 
 /// A line for each store; nothing if none was restored as a whole. `now` is the time of the other stores, unless the site was lost.

@@ -14,14 +14,14 @@ use crate::repo::description::{self, Warnings};
 use crate::run::Consent;
 use crate::run::journal::RESUMES;
 use crate::safety::{Exception, Waivers};
-use crate::secrets::{self, Absent, Scope, Scratch, guard};
+use crate::secrets::{self, MissingPolicy, Scope, Scratch, guard};
 use crate::system::environment;
 use crate::system::outcome::{Failure, refuse};
 use crate::system::remote::each;
 use crate::system::terminal::{WARNING, eprint, print};
 
 /// Refuses hosts that have data of the cluster, other than that of the component whose procedure this is.
-pub(super) fn must_be_empty(run: &Run<'_>, journals: &Journals) -> Result<(), Failure> {
+pub(super) fn ensure_empty(run: &Run<'_>, journals: &Journals) -> Result<(), Failure> {
     let (plan, project) = (&run.cluster.plan, run.cluster.plan.identity().project());
     let keeper = run.component();
     let others = plan
@@ -56,13 +56,13 @@ pub(super) fn must_be_empty(run: &Run<'_>, journals: &Journals) -> Result<(), Fa
 }
 
 /// Refuses what the rollout would refuse in this repository, before the journal exists.
-pub(super) fn must_be_deployable(run: &Run<'_>) -> Result<(), Failure> {
+pub(super) fn ensure_deployable(run: &Run<'_>) -> Result<(), Failure> {
     with_rollout(run, Extent::SetUp, Consent::new(true, false), |_, _| Ok(()))
 }
 
 /// Refuses a clone that lacks what opens the backups or decrypts the data in them. A rollout would generate other values.
 /// Returns the clone's secrets.
-pub(super) fn must_have_secrets(run: &Run<'_>) -> Result<Values, Failure> {
+pub(super) fn ensure_secrets(run: &Run<'_>) -> Result<Values, Failure> {
     let (workspace, plan) = (run.workspace, &run.cluster.plan);
     let cluster = plan.folder.as_str();
     let description = description::compiled(workspace, Some(cluster), Warnings::Hidden)?;
@@ -74,12 +74,11 @@ pub(super) fn must_have_secrets(run: &Run<'_>) -> Result<Values, Failure> {
     )?;
 
     let keys = secrets::data_secrets(compiled).keys;
-    let of_backups = plan
-        .secrets
-        .iter()
-        .filter(|own| run.component() == Some(&own.owner) && (own.in_data || own.given.is_some()));
+    let of_backups = plan.secrets.iter().filter(|secret| {
+        run.component() == Some(&secret.owner) && (secret.in_data || secret.given.is_some())
+    });
     let mut missing = keys.clone();
-    missing.extend(of_backups.map(|own| own.name.env_name().to_string()));
+    missing.extend(of_backups.map(|secret| secret.name.env_name().to_string()));
     missing.retain(|name| !values.contains_key(name));
     if missing.is_empty() {
         for name in &keys {
@@ -94,7 +93,7 @@ pub(super) fn must_have_secrets(run: &Run<'_>) -> Result<Values, Failure> {
     let lines = Vec::from_iter(missing.iter().map(|name| format!("{name}=…")));
     let mut problems = vec![format!(
         "this clone lacks secrets of the lost site: put {} back, or write these lines into it: {}",
-        workspace.shown(&store),
+        workspace.display_path(&store),
         lines.join(", ")
     )];
     problems.extend(keys.intersection(&missing).map(|name| {
@@ -161,11 +160,11 @@ pub(super) fn resend_secrets(run: &Run<'_>) -> Result<(), Failure> {
         Warnings::Hidden,
     )?;
     secrets::sealed::open(run.workspace, &description.compiled[0])?;
-    secrets::keep(
+    secrets::reconcile(
         run.workspace,
         &description.compiled[0],
         Scope::Deployed,
-        Absent::Named,
+        MissingPolicy::Named,
     )?;
     let plan = &run.cluster.plan;
     let readers = plan
@@ -173,7 +172,7 @@ pub(super) fn resend_secrets(run: &Run<'_>) -> Result<(), Failure> {
         .filter(|(group, _)| group.secrets().next().is_some());
     for host in BTreeSet::from_iter(readers.map(|(_, one)| one.host.as_str())) {
         run.cluster
-            .ask(&Hosts::put(plan, host, ".env"))
+            .ask(&Hosts::upload(plan, host, ".env"))
             .map_err(Failure::Machine)?;
     }
     Ok(())
@@ -191,7 +190,7 @@ fn with_rollout(
         run.cluster.plan.folder.as_str(),
     );
     let description = description::compiled(workspace, Some(cluster), Warnings::Hidden)?;
-    description.must_be_fresh(workspace)?;
+    description.ensure_fresh(workspace)?;
     Waivers::default().decide(uncommitted_files(workspace, cluster)?)?;
     let options = Options {
         on: run.cluster.on,
@@ -214,7 +213,7 @@ fn with_rollout(
         shell: &shell,
         images: &images.transpose()?.unwrap_or_default(),
         without: &[],
-        patience: None,
+        timeout: None,
         skips_migrations: false,
         pass: &Pass::default(),
     };

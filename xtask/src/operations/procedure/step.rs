@@ -10,11 +10,11 @@ use lurus_spec::plan::{Kind, Member};
 use super::{Run, restored, site};
 use crate::backend::shell::Shell;
 use crate::observe::journal::{Attempt, Journals};
-use crate::observe::selectors::Picker;
+use crate::observe::selectors::MemberResolver;
 use crate::observe::{Observer, Topic};
-use crate::planner::procedure::{Outline, Procedure, Seen, is_rollout, label};
+use crate::planner::procedure::{Outline, Procedure, StepObservation, is_rollout, label};
 use crate::run::journal::JournalFiles;
-use crate::run::{Operation, Stopped};
+use crate::run::{Operation, StepFailure};
 use crate::safety::{CheckedPlan, State};
 use crate::step::Stage;
 use crate::system::outcome::{Failure, refuse};
@@ -45,13 +45,13 @@ impl Operation for Checks<'_> {
         &mut self,
         _: usize,
         _: &Stage,
-        stopped: &Stopped,
+        stopped: &StepFailure,
         _: Failure,
     ) -> Result<(), Failure> {
         // A program may print notes before its own error, which reads best as the first line of ours.
-        let said = with_cluster(self.procedure, &stopped.why);
-        let said = format!("\n{}", without_noise(&said).join("\n"));
-        let (notes, why) = said.split_once("\nerror: ").unwrap_or(("", &said[1..]));
+        let output = with_cluster(self.procedure, &stopped.reason);
+        let output = format!("\n{}", without_noise(&output).join("\n"));
+        let (notes, why) = output.split_once("\nerror: ").unwrap_or(("", &output[1..]));
         if !notes.is_empty() {
             eprint(&format!("{}\n", notes.trim_start()));
         }
@@ -98,7 +98,7 @@ impl Operation for Steps<'_> {
         let Some(step) = self.outline[phase].step else {
             return Ok(None);
         };
-        if let Some(question) = step.question.filter(|_| !self.is_agreed)
+        if let Some(question) = step.prompt.filter(|_| !self.is_agreed)
             && !is_agreed(question)?
         {
             self.stop(phase, step, "the answer was not `y`", false)?;
@@ -125,11 +125,11 @@ impl Operation for Steps<'_> {
         &mut self,
         phase: usize,
         _: &Stage,
-        stopped: &Stopped,
+        stopped: &StepFailure,
         failure: Failure,
     ) -> Result<(), Failure> {
         let step = self.outline[phase].step.ok_or(failure)?;
-        self.stop(phase, step, &stopped.why, stopped.is_unknown)
+        self.stop(phase, step, &stopped.reason, stopped.is_unknown)
     }
 }
 
@@ -143,7 +143,7 @@ impl Steps<'_> {
         is_unknown: bool,
     ) -> Result<(), Failure> {
         let why = without_noise(&with_cluster(self.procedure, why)).join("\n  ");
-        if step.effect == Effect::Try && self.anyway && !is_unknown {
+        if step.effect == Effect::Trial && self.anyway && !is_unknown {
             eprint(&format!(
                 "{WARNING}warning:{WARNING:#} going on without this step: {why}\n"
             ));
@@ -151,7 +151,7 @@ impl Steps<'_> {
         }
         let (number, label) = (number(self.procedure, &self.outline[phase]), label(step));
         let failure = Failure::Machine(format!("stopped at step {number}, {label}:\n  {why}"));
-        Err(match step.effect == Effect::Try {
+        Err(match step.effect == Effect::Trial {
             true => failure.then("to go on without this step, add `--anyway`"),
             false => failure,
         })
@@ -159,8 +159,8 @@ impl Steps<'_> {
 }
 
 /// A host with a full disk must not keep a restore from running.
-pub(super) fn warn_if(written: Result<(), Failure>) {
-    if let Err(Failure::Machine(why) | Failure::Usage(why)) = written {
+pub(super) fn warn_if(write_result: Result<(), Failure>) {
+    if let Err(Failure::Machine(why) | Failure::Usage(why)) = write_result {
         eprint(&format!(
             "{WARNING}warning:{WARNING:#} {why}; if you repeat this command, give an absolute time\n"
         ));
@@ -194,14 +194,14 @@ fn observe<'p>(
     shell: &Shell<'_>,
     step: &AutomatedStep,
     values: &Values,
-) -> Result<Seen<'p>, String> {
-    let picker = Picker {
+) -> Result<StepObservation<'p>, String> {
+    let picker = MemberResolver {
         plan: procedure.plan,
         on: procedure.on,
         shell,
         down: &procedure.down(),
     };
-    let mut seen = Seen::default();
+    let mut seen = StepObservation::default();
     for (pick, group, named) in procedure.picks(step, values)? {
         let found = picker.find(pick, group, named)?;
         seen.picked.push((pick, named, found));
@@ -226,7 +226,7 @@ pub(super) fn running<'m>(
     let states = observer
         .observe(&[Topic::Containers])
         .all_states(procedure.plan);
-    let mut states = states.map_err(|silent| silent.join("\n"))?;
+    let mut states = states.map_err(|unreachable| unreachable.join("\n"))?;
     states.retain(|_, state| state.is_running);
     Ok(states.into_keys().collect())
 }

@@ -18,7 +18,7 @@ pub(crate) fn past(text: &str, now: &ZonedDateTime) -> Result<(Timestamp, Option
 }
 
 fn read(text: &str, now: &ZonedDateTime) -> Result<(Timestamp, Option<String>), String> {
-    let wrong = || {
+    let error = || {
         let example = now.timestamp().strftime("\"%F %R UTC\", \"%FT%TZ\"");
         format!(
             "`{text}` is not a time: write it like \"10 minutes ago\", {example}, \"14:05 Europe/Berlin\" or \"yesterday 14:05 local\""
@@ -35,7 +35,7 @@ fn read(text: &str, now: &ZonedDateTime) -> Result<(Timestamp, Option<String>), 
             .parse::<Span>();
         let time = span
             .and_then(|span| now.checked_add(span))
-            .map_err(|_| wrong())?;
+            .map_err(|_| error())?;
         return Ok((time.timestamp(), None));
     }
     if let Some(reordered) = of_date(text) {
@@ -59,7 +59,7 @@ fn read(text: &str, now: &ZonedDateTime) -> Result<(Timestamp, Option<String>), 
     });
     let has_zone = zoned.is_some();
     let (clock, zone) = zoned.unwrap_or((text, now.time_zone().clone()));
-    let clock = wall_clock(clock, &now.with_time_zone(zone.clone())).ok_or_else(wrong)?;
+    let clock = wall_clock(clock, &now.with_time_zone(zone.clone())).ok_or_else(error)?;
     let time = zone
         .to_ambiguous_timestamp(clock)
         .unambiguous()
@@ -198,8 +198,8 @@ mod tests {
             ("14:05+03 UTC", "not a time"),
             ("99999 years ago", "not a time"),
         ] {
-            let said = past(text, &now()).unwrap_err();
-            assert!(said.contains(why), "{said}");
+            let message = past(text, &now()).unwrap_err();
+            assert!(message.contains(why), "{message}");
         }
         let (_, note) = past("2026-12-20 14:05", &now().with_time_zone(TimeZone::UTC)).unwrap();
         assert!(note.unwrap().contains("read as UTC"));

@@ -9,7 +9,7 @@ use lurus_spec::targets::k3s::K3s;
 
 use super::{Options, Rollout};
 use crate::changes::danger::{
-    Consents, Danger, Obstacle, Term, allow_written, dangers, of_settings,
+    Consents, Danger, DangerKey, Obstacle, allow_generated_command, dangers, of_settings,
 };
 use crate::observe::facts::HostFacts;
 use crate::observe::hosts::Observed;
@@ -31,14 +31,14 @@ impl Rollout<'_> {
             On::K3s => self.dangers_since_deployment(options, &observed.hosts),
             On::Hosts | On::Local => self.dangers_to_hosts(observed)?,
         };
-        found.retain(|danger| subject(danger).is_none_or(|own| self.deploys(options.on, own)));
-        self.must_be_allowed(options, found)
+        found.retain(|danger| subject(danger).is_none_or(|item| self.deploys(options.on, item)));
+        self.ensure_allowed(options, found)
     }
 
     /// Whether the settings of a subject matter on a target. The nodes of K3S are asked for their versions instead.
     fn deploys(&self, on: On, subject: &Subject) -> bool {
         if let Subject::Image(name) = subject {
-            return K3s.upgrades().iter().all(|own| own.image != name);
+            return K3s.upgrades().iter().all(|item| item.image != name);
         }
         !recorded(&self.compiled.record, subject, "omit").contains(&on.name())
     }
@@ -120,7 +120,7 @@ impl Rollout<'_> {
     }
 
     /// Fails unless all of these can be deployed. Returns their text for the plan.
-    pub(crate) fn must_be_allowed(
+    pub(crate) fn ensure_allowed(
         &self,
         options: &Options,
         mut found: Vec<Danger>,
@@ -156,8 +156,8 @@ impl Rollout<'_> {
 
 fn subject(danger: &Danger) -> Option<&Subject> {
     match danger.terms.first()? {
-        Term::Setting(edit) => Some(&edit.subject),
-        Term::Effect(_) | Term::Abandoned => None,
+        DangerKey::Setting(edit) => Some(&edit.subject),
+        DangerKey::Effect(_) | DangerKey::Abandoned => None,
     }
 }
 
@@ -183,7 +183,7 @@ fn decide(dangers: &[Danger], waivers: Waivers) -> Result<Vec<String>, Failure> 
     }
     if !missing.is_empty() {
         others.push("revert the change; or run this, commit, and roll out again:".to_owned());
-        others.push(format!("  {}", allow_written(&missing)));
+        others.push(format!("  {}", allow_generated_command(&missing)));
     }
     refuse(others).map(|()| notes)
 }

@@ -37,14 +37,14 @@ impl Rollout<'_> {
         }
 
         let consents = Consents::read(options.checkout.generated())?;
-        let left = consents.left_volumes(self.compiled.known_as());
+        let left = consents.abandoned_volumes(self.compiled.known_as());
         let left = left.filter(|(host, volume)| {
             volumes.contains(*volume) && !observed.hosts.contains_key(*host)
         });
-        let former = Vec::from_iter(BTreeSet::from_iter(left.map(|(host, _)| host)));
+        let previous = Vec::from_iter(BTreeSet::from_iter(left.map(|(host, _)| host)));
         let restore = format!("`cargo xtask restore {cluster} --site`");
-        let why = if !former.is_empty() {
-            format!("its data was on {}", former.join(", "))
+        let why = if !previous.is_empty() {
+            format!("its data was on {}", previous.join(", "))
         } else if self
             .deployment_mark(options)
             .is_some_and(|mark| mark.exists())
@@ -52,7 +52,7 @@ impl Rollout<'_> {
             "this clone has deployed it before".to_owned()
         } else if is_ci {
             "a CI job cannot tell whether it has run before".to_owned()
-        } else if self.came_from_elsewhere(options) {
+        } else if self.is_foreign_clone(options) {
             "this clone cannot tell whether another one has deployed it".to_owned()
         } else {
             return Ok(format!(
@@ -60,7 +60,7 @@ impl Rollout<'_> {
                  if it has run before, move it with `--from HOST`, or use `restore --site`\n"
             ));
         };
-        let (from, condition) = match former[..] {
+        let (from, condition) = match previous[..] {
             [] => ("OLD", ", once the new host has another name"),
             [only] => (only, ""),
             [..] => ("HOST", ", with a host that runs it now"),
@@ -86,7 +86,7 @@ impl Rollout<'_> {
     }
 
     /// Whether the cluster's first commit was made in another clone, or too long ago for the reflog.
-    fn came_from_elsewhere(&self, options: &Options) -> bool {
+    fn is_foreign_clone(&self, options: &Options) -> bool {
         let git = |arguments: &[&str]| Git(options.checkout.generated()).ask(arguments).ok()?.ok();
         let settings = format!("{}/{NAME}", self.plan.folder);
         let commits = git(&["log", "--format=%H", "--", &settings]).unwrap_or_default();
@@ -117,13 +117,15 @@ impl Rollout<'_> {
     fn volumes_of_stores(&self) -> BTreeSet<String> {
         let mut volumes = BTreeSet::new();
         for (group, member) in self.plan.members() {
-            let mut turns = self.plan.order.iter();
-            if !turns.any(|turn| turn.watches && turn.component == group.component) {
+            let mut start_steps = self.plan.order.iter();
+            if !start_steps
+                .any(|start_step| start_step.watches && start_step.component == group.component)
+            {
                 volumes.extend(
                     group
                         .volumes
                         .iter()
-                        .map(|own| Workload::volume(member, own)),
+                        .map(|item| Workload::volume(member, item)),
                 );
             }
         }

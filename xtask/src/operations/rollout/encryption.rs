@@ -55,7 +55,7 @@ impl Rollout<'_> {
             }
         };
         let running = states(self.plan, &answer);
-        let mut passes = encryption::passes(self.plan, &running, &self.begun(hosts));
+        let mut passes = encryption::passes(self.plan, &running, &self.pending_encryption(hosts));
         let Some(first) = passes.first() else {
             return Ok(passes);
         };
@@ -77,7 +77,7 @@ impl Rollout<'_> {
         }
         // Other changes come first and alone, unless a step is under way.
         let is_settled = running.values().all(|states| states.len() == 1);
-        if is_settled && !is_script && self.begun(hosts).is_empty() {
+        if is_settled && !is_script && self.pending_encryption(hosts).is_empty() {
             passes.insert(0, first.before());
         }
         Ok(passes)
@@ -108,7 +108,10 @@ impl Rollout<'_> {
     }
 
     /// The states that an interrupted rollout was on its way to.
-    fn begun(&self, hosts: &BTreeMap<String, HostFacts>) -> BTreeMap<Name, Encryption> {
+    fn pending_encryption(
+        &self,
+        hosts: &BTreeMap<String, HostFacts>,
+    ) -> BTreeMap<Name, Encryption> {
         let begun = self.plan.members().filter_map(|(workload, member)| {
             let facts = hosts.get(member.host.as_str())?;
             let [before, now] = [&facts.before, &facts.described]

@@ -11,7 +11,7 @@ use crate::observe::former_hosts::{self, FormerHost};
 use crate::observe::hosts::Observed;
 use crate::observe::member_lists;
 use crate::observe::secrets::LocalSecrets;
-use crate::observe::{Observer, Question, Topic};
+use crate::observe::{Observer, Query, Topic};
 use crate::operations::rollout::{Extent, Options, Rollout};
 use crate::planner::rollout::moving::{self, Moving};
 use crate::planner::rollout::{Differences, Planner, certificates};
@@ -43,7 +43,7 @@ impl Rollout<'_> {
             plan: self.plan,
             images: self.images,
             without: self.without,
-            patience: self.patience,
+            timeout: self.timeout,
             skips_migrations: self.skips_migrations,
             pass: self.pass,
             secrets,
@@ -68,15 +68,15 @@ impl Rollout<'_> {
         let change = planner.change(observed, &differences)?;
 
         // Only what the change touches is asked, so that a release does not wait for a store that hangs.
-        let mut questions = Question::roles(planner.possible_primaries(observed, &change));
+        let mut questions = Query::roles(planner.possible_primaries(observed, &change));
         if planner.watches_alerts(observed, &change) {
-            questions.extend(Question::alerts(self.plan, |one| observed.runs(one)));
+            questions.extend(Query::alerts(self.plan, |one| observed.runs(one)));
         }
         let containers = observed.machines().flat_map(|(_, facts)| &facts.containers);
         let present = containers
             .map(|one| one.container.service.as_str())
             .collect();
-        let mut removals = removal::questions(self.plan, &present);
+        let mut removals = removal::queries(self.plan, &present);
         removals.retain(|question| observed.runs(question.member));
         questions.extend(removals);
         let mut observed = observed.clone();
@@ -86,7 +86,7 @@ impl Rollout<'_> {
         for (host, facts) in &mut observed.hosts {
             facts.set_up_notes = notes.remove(host).unwrap_or_default();
         }
-        if planner.tries_certificates(&observed, &change) {
+        if planner.needs_certificate_canary(&observed, &change) {
             let checks = certificates::canary_checks(self.plan, &observed, &secrets);
             observed.healthy.extend(self.first_healthy(&checks));
         }
@@ -105,7 +105,7 @@ impl Rollout<'_> {
             departures,
             leaders: &BTreeSet::new(),
         };
-        let sizes = each(&moving.size_questions(), |(volume, line)| {
+        let sizes = each(&moving.size_queries(), |(volume, line)| {
             let kibibytes: u64 = self.shell.ask(line).ok()?.trim().parse().ok()?;
             Some((
                 volume.clone(),
@@ -137,8 +137,8 @@ impl Rollout<'_> {
             return Ok(observed);
         }
         // The restore of a site has found that no store has a member left.
-        if options.extent == Extent::Whole {
-            observed.former = self.former_hosts(options, &observed)?;
+        if options.extent == Extent::Full {
+            observed.former_hosts = self.former_hosts(options, &observed)?;
         }
         if let Some(other) = self
             .without
@@ -147,21 +147,21 @@ impl Rollout<'_> {
         {
             let names = former_hosts::in_use(self.plan)
                 .into_iter()
-                .chain(observed.former.iter().map(FormerHost::name));
+                .chain(observed.former_hosts.iter().map(FormerHost::name));
             let (cluster, names) = (&self.plan.folder, Vec::from_iter(names).join(", "));
             return Err(Failure::Usage(format!(
                 "`--without {other}`: the hosts of {cluster} are {names}"
             )));
         }
-        self.ask_stores(&mut observed)?;
+        self.query_stores(&mut observed)?;
         Ok(observed)
     }
 
     /// The round that every rollout on hosts needs: member lists, quorums and drained instances.
-    fn ask_stores(&self, observed: &mut Observed) -> Result<(), Failure> {
-        let (plan, shell) = (self.plan, self.shell_with(&observed.former));
+    fn query_stores(&self, observed: &mut Observed) -> Result<(), Failure> {
+        let (plan, shell) = (self.plan, self.shell_with(&observed.former_hosts));
         let departures = Departures::of(plan, &self.compiled.record, observed);
-        let mut questions = Question::drained(plan, |one| observed.runs(one));
+        let mut questions = Query::drained(plan, |one| observed.runs(one));
         let mut asked = Vec::new();
         for group in &plan.workloads {
             let carried = departures
@@ -175,7 +175,7 @@ impl Rollout<'_> {
                 .members
                 .iter()
                 .any(|one| observed.hosts.contains_key(one.host.as_str()) && !observed.runs(one));
-            questions.extend(member_lists::questions(group, &members, starts_member));
+            questions.extend(member_lists::queries(group, &members, starts_member));
             asked.push((group, members));
         }
         Observer::new(plan, On::Hosts, &shell).ask(observed, &questions);
@@ -229,14 +229,14 @@ impl Rollout<'_> {
             }
         }
         let settings = observed.settings().into_iter().chain(&named);
-        let mut former =
+        let mut previous =
             former_hosts::find(self.plan, &self.compiled.record, &observed.hosts, settings);
-        let shell = self.shell_with(&former);
-        let answers = each(&former, |host| {
+        let shell = self.shell_with(&previous);
+        let answers = each(&previous, |host| {
             let is_left_out = self.without.iter().any(|name| name == host.name());
             (!is_left_out).then(|| ask(host.name(), &shell))
         });
-        for (host, answer) in former.iter_mut().zip(answers) {
+        for (host, answer) in previous.iter_mut().zip(answers) {
             match answer {
                 Some(Ok(facts)) if !host.is(&facts) => {
                     host.facts = Err(format!(
@@ -249,15 +249,15 @@ impl Rollout<'_> {
             }
         }
         // A described host may have kept its old address beside a new one.
-        former.retain(|host| !observed.hosts.values().any(|facts| host.is(facts)));
-        Ok(former)
+        previous.retain(|host| !observed.hosts.values().any(|facts| host.is(facts)));
+        Ok(previous)
     }
 
     /// A shell that also reaches former hosts.
-    pub(crate) fn shell_with(&self, former: &[FormerHost]) -> Shell<'_> {
+    pub(crate) fn shell_with(&self, previous: &[FormerHost]) -> Shell<'_> {
         let mut prelude = self.shell.prelude.clone() + &moving::function();
         let aliases = Vec::from_iter(
-            former
+            previous
                 .iter()
                 .map(|host| &host.ssh)
                 .filter(|alias| !alias.options.is_empty()),
@@ -281,7 +281,7 @@ impl Rollout<'_> {
         let observer =
             Observer::new(self.plan, on, self.shell).only(former_hosts::in_use(self.plan));
         let observed = observer.without(self.without).observe(topics);
-        admission::must_answer(&observed, self.without)?;
+        admission::ensure_responsive(&observed, self.without)?;
         Ok(observed.hosts)
     }
 }

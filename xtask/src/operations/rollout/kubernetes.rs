@@ -15,7 +15,7 @@ use crate::observe::drift;
 use crate::observe::facts::HostFacts;
 use crate::observe::hosts::Observed;
 use crate::observe::nodes::Cluster;
-use crate::observe::{Observer, Question};
+use crate::observe::{Observer, Query};
 use crate::planner::kubernetes::images;
 use crate::planner::kubernetes::nodes;
 use crate::planner::kubernetes::nodes::{Nodes, SetUp};
@@ -41,13 +41,13 @@ impl Rollout<'_> {
         // Credentials expire, and their server may be gone. If no server answers directly, the former ones may lead through a tunnel.
         let mut all = servers.iter();
         let answering = all.find(|node| shell.ask(&K3s::credentials(self.plan, node)).is_ok());
-        let silent = |why: String| {
+        let unreachable_error = |why: String| {
             Failure::Machine(format!(
                 "nothing was changed: Kubernetes does not answer: {why}; see `ssh {} sudo k3s kubectl get nodes`; if certificates have expired, `sudo systemctl restart k3s` on each server renews them",
                 first.host
             ))
         };
-        let cluster = self.cluster().map_err(silent)?;
+        let cluster = self.cluster().map_err(unreachable_error)?;
         let is_known = |node: &&Node| {
             let mut joined = cluster.nodes.values();
             joined.any(|joined| joined.address == node.address.to_string())
@@ -63,7 +63,9 @@ impl Rollout<'_> {
             let token = shell.ask(&K3s::token(self.plan, server));
             token.map_err(|why| Failure::Machine(format!("cannot copy the token: {why}")))?;
         }
-        shell.ask(&encryption::of_pods(self.plan)).map_err(silent)
+        shell
+            .ask(&encryption::of_pods(self.plan))
+            .map_err(unreachable_error)
     }
 
     fn cluster(&self) -> Result<Cluster, String> {
@@ -93,29 +95,31 @@ impl Rollout<'_> {
         let ask = runs.then_some(&ask as _);
         let mut survey = drift::survey(generated, self.compiled, self.plan, ask)?;
         let set_up = self.surveyed(nodes.set_up(&survey), &described, waivers)?;
-        let gone = self.gone(&cluster, hosts);
-        let mut found = kubernetes::of_nodes(self.plan, hosts, &cluster, &gone);
-        let mut waived =
-            waivers.sort_out(kubernetes::of_strangers(hosts, &cluster, &gone), &mut found);
+        let removed = self.emptied_nodes(&cluster, hosts);
+        let mut found = kubernetes::of_nodes(self.plan, hosts, &cluster, &removed);
+        let mut waived = waivers.sort_out(
+            kubernetes::unknown_nodes(hosts, &cluster, &removed),
+            &mut found,
+        );
         refuse(found)?;
         for host in nodes.replaced() {
             // This rollout is the fix for its members, and deletes the finished runs of their tasks.
-            survey.broken.retain(|(own, _)| own != host);
+            survey.broken.retain(|(object, _)| object != host);
             for task in nodes.healing(host) {
-                let runs = survey.there.iter_mut().filter(|own| {
-                    let group = &own["metadata"]["labels"]["app.kubernetes.io/name"];
-                    own["kind"] == "Job" && group == task.name.as_str()
+                let runs = survey.live_objects.iter_mut().filter(|object| {
+                    let group = &object["metadata"]["labels"]["app.kubernetes.io/name"];
+                    object["kind"] == "Job" && group == task.name.as_str()
                 });
                 runs.for_each(|job| job["status"] = Value::Null);
             }
         }
         let mut running = Vec::from_iter(self.plan.members());
         running.retain(|(group, _)| survey.of("Pod", group.name.as_str()).next().is_some());
-        let mut questions = Question::alerts(self.plan, |one| {
-            !self.pass.turns_clients() && running.iter().any(|(_, other)| other.name == one.name)
+        let mut questions = Query::alerts(self.plan, |one| {
+            !self.pass.switches_clients() && running.iter().any(|(_, other)| other.name == one.name)
         });
         running.retain(|(_, one)| nodes.replaced().all(|host| host != one.host.as_str()));
-        questions.extend(Question::roles(running.clone()));
+        questions.extend(Query::roles(running.clone()));
         let mut answers = Observed::default();
         Observer::new(self.plan, On::K3s, shell).ask(&mut answers, &questions);
         let is_tolerant = waivers.cover(Risk::UnknownPrimary);
@@ -133,7 +137,7 @@ impl Rollout<'_> {
         let mut found = survey.refused.clone();
         if !self.pass.moves() {
             let dangers = kubernetes::dangers(self.compiled, self.plan, &survey);
-            print(&self.must_be_allowed(options, dangers)?)?;
+            print(&self.ensure_allowed(options, dangers)?)?;
             found.extend(kubernetes::of_data(self.plan, &survey));
         }
         if !survey.other_values.is_empty() {
@@ -144,26 +148,30 @@ impl Rollout<'_> {
             ));
         }
         let broken = survey.broken.iter().map(|(_, how)| unhealthy(how));
-        let by_hand = pods.by_hand().into_iter().filter(|_| !self.pass.moves());
+        let by_hand = pods
+            .manual_steps()
+            .into_iter()
+            .filter(|_| !self.pass.moves());
         let by_hand = by_hand.map(|step| {
             let fact = format!("{step} is a manual step");
             Refusal::new(Risk::ManualStep, fact, "add `--anyway` for all other steps")
         });
         waived.extend(waivers.sort_out(broken.chain(by_hand), &mut found));
         refuse(found)?;
-        let mut stages = vec![self.pass.questions(&K3s, self.plan)];
+        let mut stages = vec![self.pass.precheck(&K3s, self.plan)];
         let (systems, mut filters) = (set_up.stages, set_up.firewalls);
         // New hosts have to be let in before they join, and those that leave until they have left.
-        if gone.is_empty() || hosts.values().any(|facts| facts.k3s.is_empty()) {
+        if removed.is_empty() || hosts.values().any(|facts| facts.k3s.is_empty()) {
             stages.append(&mut filters);
         }
         stages.extend(systems);
         stages.extend(nodes::spread_dns(&cluster, &described));
-        let changed: Vec<_> = pods.concerned().collect();
+        let changed: Vec<_> = pods.affected().collect();
         stages.extend(images::stages(self.plan, &changed, hosts, self.images));
         stages.extend(pods.stages());
-        let leaves = |host: &String| nodes::leaves(self.plan, host, cluster.nodes[host].is_server);
-        stages.extend(gone.iter().map(leaves));
+        let leaves =
+            |host: &String| nodes::remove_node(self.plan, host, cluster.nodes[host].is_server);
+        stages.extend(removed.iter().map(leaves));
         stages.extend(filters);
         for stage in &mut stages {
             stage.steps.retain(|step| !step.is_empty());
@@ -183,7 +191,11 @@ impl Rollout<'_> {
         nodes: &[Node],
         hosts: &BTreeMap<String, HostFacts>,
     ) -> Result<BTreeMap<String, String>, Failure> {
-        let has_k3s = |node: &&Node| hosts.get(&node.host).is_some_and(|own| !own.k3s.is_empty());
+        let has_k3s = |node: &&Node| {
+            hosts
+                .get(&node.host)
+                .is_some_and(|node_state| !node_state.k3s.is_empty())
+        };
         let nodes: Vec<&Node> = nodes.iter().filter(has_k3s).collect();
         let answers = each(&nodes, |node| self.shell.ask(&K3s::due(self.plan, node)));
         let mut due = BTreeMap::new();
@@ -222,11 +234,11 @@ impl Rollout<'_> {
     }
 
     /// The nodes that a rollout has set up, and that have no members any more.
-    fn gone(&self, cluster: &Cluster, hosts: &BTreeMap<String, HostFacts>) -> Vec<String> {
+    fn emptied_nodes(&self, cluster: &Cluster, hosts: &BTreeMap<String, HostFacts>) -> Vec<String> {
         let others = cluster.nodes.keys().map(String::as_str);
         let others: Vec<&str> = others.filter(|name| !hosts.contains_key(*name)).collect();
         let ours = each(&others, |host| {
-            match Answer::to(self.shell, &nodes::is_ours(self.plan, host)) {
+            match Answer::from_probe(self.shell, &nodes::is_managed(self.plan, host)) {
                 Answer::Yes => return Some((*host).to_owned()),
                 Answer::No => {}
                 Answer::Unknown(why) => eprint(&format!(

@@ -31,7 +31,7 @@ impl Rollout<'_> {
                 && !self.without.iter().any(|down| down == member.host.as_str())
         });
         let members = BTreeSet::from_iter(members.map(|(_, member)| member.name.to_string()));
-        if products::questions(self.plan, &Observed::default(), &members, 0).is_empty() {
+        if products::queries(self.plan, &Observed::default(), &members, 0).is_empty() {
             return Ok(());
         }
         let observer = Observer::new(self.plan, options.on, self.shell).without(self.without);

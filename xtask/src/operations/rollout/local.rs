@@ -19,26 +19,26 @@ use crate::backend::advice::{Advisor, oom_line};
 use crate::backend::checks::health_check;
 use crate::backend::docker::{LocalProject, containers, last_health, last_lines};
 use crate::backend::drain;
-use crate::backend::runtime::{OnLocal, Runtime as _};
+use crate::backend::runtime::{LocalRuntime, Runtime as _};
 use crate::backend::shell::Shell;
 use crate::observe::hosts::Observed;
 use crate::observe::journal;
-use crate::observe::{Observer, Question, Topic};
+use crate::observe::{Observer, Query, Topic};
 use crate::planner::encryption::Pass;
-use crate::planner::local::{TIMEOUT, Up, WHEN};
+use crate::planner::local::{CHECK_TIMING, TIMEOUT, Up};
 use crate::repo::description::{self, Description, Warnings, clusters};
 use crate::repo::workspace::Workspace;
 use crate::run::lock::HostLock;
 use crate::run::{Consent, Runner};
 use crate::safety::local::{scale_out, versions};
 use crate::safety::{CheckedPlan, Exception, Waivers, may_deploy, primaries, removal};
-use crate::secrets::{self, Absent, Scope, Scratch};
+use crate::secrets::{self, MissingPolicy, Scope, Scratch};
 use crate::system::arp_table;
 use crate::system::outcome::{Failure, Verdict, refuse};
 use crate::system::ports;
 use crate::system::status_line::StatusLine;
 use crate::system::target::On;
-use crate::system::terminal::{ERROR, GOOD, WARNING, count, eprint, print};
+use crate::system::terminal::{ERROR, SUCCESS, WARNING, count, eprint, print};
 
 /// How a cluster is started.
 pub(crate) struct Options {
@@ -49,7 +49,7 @@ pub(crate) struct Options {
     /// Whether all changed members are recreated together.
     pub(crate) at_once: bool,
     /// Whether the steps are only shown.
-    pub(crate) only_shows: bool,
+    pub(crate) is_dry_run: bool,
     /// Whether the operator leaves the migrations out.
     pub(crate) skips_migrations: bool,
 }
@@ -60,7 +60,7 @@ impl Default for Options {
             timeout: TIMEOUT,
             build: false,
             at_once: false,
-            only_shows: false,
+            is_dry_run: false,
             skips_migrations: false,
         }
     }
@@ -74,25 +74,26 @@ pub(crate) fn up(
     let begin = Instant::now();
     let description = description::compiled(workspace, Some(cluster), Warnings::Hidden)?;
     On::Local.announce(cluster);
-    description.must_be_fresh(workspace)?;
+    description.ensure_fresh(workspace)?;
     let project = LocalProject::open(workspace, cluster)?;
     let mut values = BTreeMap::new();
     for compiled in &description.compiled {
-        let keep = |at: &Workspace| secrets::keep(at, compiled, Scope::Local, Absent::Named);
-        if options.only_shows {
+        let keep =
+            |at: &Workspace| secrets::reconcile(at, compiled, Scope::Local, MissingPolicy::Named);
+        if options.is_dry_run {
             // Compose compares absolute paths, so the plan itself cannot be made in the copy.
             let scratch = Scratch::of(workspace, compiled)?;
             keep(&scratch.workspace)?;
-            scratch.must_equal(workspace, compiled, Local.name())?;
+            scratch.ensure_equal(workspace, compiled, Local.name())?;
             continue;
         }
-        let kept = keep(workspace)?;
-        if let Some(missing) = kept.missing(workspace) {
+        let stored_secrets = keep(workspace)?;
+        if let Some(missing) = stored_secrets.missing(workspace) {
             return Err(Failure::Machine(format!(
                 "{missing}; if you only want to try the cluster, enter any text"
             )));
         }
-        values.extend(kept.values);
+        values.extend(stored_secrets.values);
     }
     let Some(plan) = description.compiled[0].plans.get(Local.name()) else {
         return Err(Failure::Usage(format!(
@@ -102,7 +103,7 @@ pub(crate) fn up(
     let mut shell = Shell::new(&workspace.root, plan);
     let marks = Observer::new(plan, On::Local, &shell.at(workspace.above_generated())).observe(&[]);
     Waivers::from(Exception::Up).decide(may_deploy(plan, On::Local, &marks))?;
-    project.must_have_room()?;
+    project.ensure_ports_free()?;
     shell.prelude += &format!("time_limit={}\n", options.timeout);
     let target = Docker {
         cluster,
@@ -113,10 +114,10 @@ pub(crate) fn up(
     let passes = states::passes(workspace, &project, plan)?;
     let passes = Passes::plan(&target, On::Local, workspace, &description, passes)?;
     let lock = HostLock::new(plan, &shell, Vec::new(), "up");
-    let consent = Consent::new(options.only_shows, true);
+    let consent = Consent::new(options.is_dry_run, true);
     let runner = Runner::new(lock, &consent);
     passes.run(&runner)?;
-    if options.only_shows {
+    if options.is_dry_run {
         print("after these steps, Compose starts or recreates all other services\n")?;
         return Ok(Verdict::Fine);
     }
@@ -132,7 +133,7 @@ pub(crate) fn up(
     };
     settle.run(&runner)?;
     print(&format!(
-        "{GOOD}up:{GOOD:#} {cluster}, {} ready after {} s\n{}",
+        "{SUCCESS}up:{SUCCESS:#} {cluster}, {} ready after {} s\n{}",
         count(project.files()?.started().count(), "service"),
         begin.elapsed().as_secs(),
         settle::addresses(plan, offset)
@@ -152,7 +153,7 @@ struct Docker<'a> {
 impl Docker<'_> {
     fn observe<'a>(
         &self,
-        runtime: &'a OnLocal<'a>,
+        runtime: &'a LocalRuntime<'a>,
         file: &'a Utf8Path,
         files: &Arc<ComposeFile>,
         pass: &'a Pass,
@@ -180,10 +181,10 @@ impl Docker<'_> {
             return Ok(up);
         }
         let asked = || restarts.iter().map(|one| (one.workload, one.member));
-        let mut questions = Question::roles(asked());
+        let mut questions = Query::roles(asked());
         // The alerts of members that are down begin to fire one by one.
-        if up.states.values().all(|state| state.problem.is_none()) && !pass.turns_clients() {
-            questions.extend(Question::alerts(plan, |_| true));
+        if up.states.values().all(|state| state.problem.is_none()) && !pass.switches_clients() {
+            questions.extend(Query::alerts(plan, |_| true));
         }
         observer.ask(&mut observed, &questions);
         // A member that does not answer may need this very change.
@@ -192,7 +193,7 @@ impl Docker<'_> {
         for component in BTreeSet::from_iter(restarts.iter().map(|one| &one.workload.component)) {
             let fails = |line: &String| shell.ask(&format!("time_limit=0\n{line}")).is_err();
             if !up.watches(component)
-                && health_check(&Local, plan, component, WHEN)
+                && health_check(&Local, plan, component, CHECK_TIMING)
                     .iter()
                     .any(fails)
             {
@@ -210,7 +211,7 @@ impl Deploy for Docker<'_> {
         let project = LocalProject::open(workspace, cluster)?;
         let files = Arc::new(project.files()?);
         arp_table::warn(files.started().count());
-        if !options.only_shows {
+        if !options.is_dry_run {
             let built = match options.build {
                 true => project.build()?,
                 false => project.build_missing()?,
@@ -220,27 +221,26 @@ impl Deploy for Docker<'_> {
             }
         }
         let plan = &description.compiled[0].plans[Local.name()];
-        scale_out::check(plan, &project.answer("docker volume ls --quiet")?.out)?;
-        let running = project.answer(&versions::list(plan))?.out;
+        scale_out::check(plan, &project.run_shell("docker volume ls --quiet")?.stdout)?;
+        let running = project.run_shell(&versions::list(plan))?.stdout;
         versions::check(&description.compiled[0], plan, &running)?;
         let present = containers(&files)?;
         let present = present.iter().map(|one| one.service.as_str()).collect();
         let mut answers = Observed::default();
-        Observer::new(plan, On::Local, shell)
-            .ask(&mut answers, &removal::questions(plan, &present));
+        Observer::new(plan, On::Local, shell).ask(&mut answers, &removal::queries(plan, &present));
         refuse(removal::refusals(plan, &present, &answers))?;
         let running = match pass.is_falling() {
             true => String::new(),
-            false => project.answer(&of_containers(plan.identity()))?.out,
+            false => project.run_shell(&of_containers(plan.identity()))?.stdout,
         };
         let plan = &clients_before_authentication(plan, &running);
-        let runtime = &OnLocal::with_file(plan, project.file.as_str());
+        let runtime = &LocalRuntime::with_file(plan, project.file.as_str());
         let up = self.observe(runtime, &project.file, &files, pass)?;
         for warning in up.warnings() {
             eprint(&format!("{WARNING}warning:{WARNING:#} {warning}\n"));
         }
         let interrupted = up.interrupted().join(", ");
-        if options.only_shows && !interrupted.is_empty() {
+        if options.is_dry_run && !interrupted.is_empty() {
             print(&format!(
                 "outage: Compose recreates {interrupted} without a rolling restart\n"
             ))?;
@@ -288,7 +288,7 @@ impl Deploy for Docker<'_> {
             progress.show(all - waiting.len(), &waiting);
             if waiting.is_empty() {
                 drop(progress);
-                return put_back(workspace, description);
+                return undrain(workspace, description);
             }
             if start.elapsed() >= bound {
                 drop(progress);
@@ -312,7 +312,7 @@ pub(crate) fn down(
     clusters(workspace, Some(cluster))?;
     On::Local.announce(cluster);
     let project = LocalProject::open(workspace, cluster)?;
-    states::remember(workspace, &project, cluster, volumes)?;
+    states::save_states(workspace, &project, cluster, volumes)?;
     let status = project.down(volumes.then_some("--volumes"))?;
     if volumes {
         project.remove_unused_volumes()?;
@@ -326,16 +326,16 @@ pub(crate) fn down(
             fs_err::remove_file(file)?;
         }
     }
-    print(&format!("{GOOD}down:{GOOD:#} {cluster}\n"))?;
+    print(&format!("{SUCCESS}down:{SUCCESS:#} {cluster}\n"))?;
     Ok(Verdict::Fine)
 }
 
 /// Puts back what a failed or interrupted run has left drained.
-fn put_back(workspace: &Workspace, description: &Description) -> Result<(), Failure> {
+fn undrain(workspace: &Workspace, description: &Description) -> Result<(), Failure> {
     let compiled = description.compiled.iter();
     for plan in compiled.filter_map(|compiled| compiled.plans.get(Local.name())) {
         let shell = Shell::new(&workspace.root, plan);
-        for line in drain::put_back_all(&Local, plan, &[]) {
+        for line in drain::undrain_all(&Local, plan, &[]) {
             shell.ask(&line).map_err(Failure::Machine)?;
         }
     }
@@ -412,7 +412,7 @@ fn explain(
 /// On a terminal, one line that is written again for each look at the containers; otherwise a line for each change.
 struct Progress {
     terminal: Option<StatusLine>,
-    shown: String,
+    last_line: String,
     all: usize,
     start: Instant,
 }
@@ -421,7 +421,7 @@ impl Progress {
     fn new(all: usize) -> Progress {
         Progress {
             terminal: StatusLine::new(),
-            shown: String::new(),
+            last_line: String::new(),
             all,
             start: Instant::now(),
         }
@@ -436,9 +436,9 @@ impl Progress {
         if let Some(terminal) = &self.terminal {
             let seconds = self.start.elapsed().as_secs();
             terminal.show(format!("{seconds} s: {line}"));
-        } else if self.shown != line {
+        } else if self.last_line != line {
             eprint(&format!("{line}\n"));
-            self.shown = line;
+            self.last_line = line;
         }
     }
 }

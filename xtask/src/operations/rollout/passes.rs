@@ -8,12 +8,12 @@ mod tests;
 
 use std::collections::BTreeSet;
 
-use self::files::Between;
+use self::files::IntermediatePass;
 use crate::planner::encryption::Pass;
 use crate::repo::description::Description;
 use crate::repo::workspace::Workspace;
 use crate::run::session::listing;
-use crate::run::{Operation, Phase, Runner, Stopped};
+use crate::run::{Operation, Phase, Runner, StepFailure};
 use crate::safety::CheckedPlan;
 use crate::step::{Action, Stage};
 use crate::system::outcome::Failure;
@@ -55,7 +55,7 @@ pub(crate) struct Passes<'a> {
     /// At least one.
     pub(super) passes: Vec<Pass>,
     /// One for each but the last, which has the committed files.
-    between: Vec<Between>,
+    between: Vec<IntermediatePass>,
     phases: Vec<Phase>,
 }
 
@@ -71,7 +71,7 @@ impl<'a> Passes<'a> {
         let (cluster, last) = (description.compiled[0].name.as_str(), passes.pop());
         let between = passes
             .iter()
-            .map(|pass| Between::of(pass, workspace, cluster));
+            .map(|pass| IntermediatePass::of(pass, workspace, cluster));
         let between = between.collect::<Result<_, _>>()?;
         passes.push(last.unwrap_or_default());
         let mut all = Self {
@@ -180,7 +180,7 @@ impl Operation for Passes<'_> {
                 text += &format!("{:>9}{note}\n", "");
             }
         }
-        if self.passes.iter().any(Pass::turns_clients) {
+        if self.passes.iter().any(Pass::switches_clients) {
             text += &format!(
                 "{WARNING}note:{WARNING:#} between `offered` and `accepted`, \
                  monitoring may report members as down until it has its new files\n"
@@ -213,7 +213,7 @@ impl Operation for Passes<'_> {
         &mut self,
         _: usize,
         stage: &Stage,
-        _: &Stopped,
+        _: &StepFailure,
         mut failure: Failure,
     ) -> Result<(), Failure> {
         if self.on != On::Local && matches!(stage.steps[0].action, Action::Healthy(_)) {

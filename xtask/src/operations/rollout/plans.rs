@@ -11,7 +11,7 @@ use crate::observe::member_lists;
 use camino::Utf8Path;
 use lurus_spec::model::{Encryption, ImagePin, Inventory};
 use lurus_spec::plan::Member;
-use lurus_spec::plan::member_list::Listed;
+use lurus_spec::plan::member_list::ListedMember;
 use lurus_spec::plan::{Kind, Workload};
 use lurus_spec::settings::NAME;
 use lurus_spec::targets::compose::{ComposeFile, ObservedContainer};
@@ -22,7 +22,7 @@ use crate::Spec;
 use crate::backend::answer::Answer;
 use crate::backend::shell::FUNCTIONS;
 use crate::fixture::template::{
-    TEMPLATE, WITH_CACHE_BACKUPS, assert_commands, assert_plan, edited, placed, placed_cluster,
+    TEMPLATE, WITH_CACHE_BACKUPS, assert_commands, assert_plan, cluster_on_hosts, edited, on_hosts,
     shell,
 };
 use crate::observe::alerts::Alerts;
@@ -94,7 +94,7 @@ impl<'d> Commit<'d> {
         let settings = BTreeSet::from_iter(
             machines
                 .iter()
-                .flat_map(|facts| facts.settings.union(&facts.remembered))
+                .flat_map(|facts| facts.settings.union(&facts.interrupted_settings))
                 .cloned(),
         );
         let mut take = |address: &String| {
@@ -106,13 +106,13 @@ impl<'d> Commit<'d> {
             let facts = take(&host.addresses[0].ip.to_string()).unwrap_or_else(empty_host);
             observed.hosts.insert(host.name.to_string(), facts);
         }
-        observed.former = former_hosts::find(
+        observed.former_hosts = former_hosts::find(
             plan,
             &self.description.compiled[0].record,
             &observed.hosts,
             &settings,
         );
-        for host in &mut observed.former {
+        for host in &mut observed.former_hosts {
             host.facts = take(&host.addresses["lan"]).ok_or_else(|| "timed out".to_owned());
         }
         observed
@@ -130,7 +130,7 @@ impl<'d> Commit<'d> {
         }));
         let compose = Arc::new(ComposeFile::read(&runs["docker-compose.yml"]).unwrap());
         let mut facts = HostFacts {
-            has_engine: true,
+            has_docker: true,
             addresses: vec![
                 plan.inventory.find_host(host).unwrap().addresses[0]
                     .ip
@@ -177,7 +177,7 @@ impl<'d> Commit<'d> {
     }
 
     /// Compares the listing and the commands with their snapshots.
-    fn assert_whole(&self, name: &str, observed: &Observed, without: &[String]) {
+    fn assert_snapshots(&self, name: &str, observed: &Observed, without: &[String]) {
         let (mut summary, stages) = self.stages(observed, without).unwrap();
         summary.push(listing("shop", &stages));
         assert_plan(name, &summary.join("\n"));
@@ -193,7 +193,7 @@ impl<'d> Commit<'d> {
             from: None,
             rolls_back: false,
             starts_empty: false,
-            extent: Extent::Whole,
+            extent: Extent::Full,
         }
     }
 
@@ -207,7 +207,7 @@ impl<'d> Commit<'d> {
         let options = self.options();
         let shell = shell(self.workspace.above_generated());
         // Once node-1 has lost its PostgreSQL member to a move, that of node-2 leads.
-        let is_silent = observed.former.iter().any(|host| host.facts.is_err());
+        let is_silent = observed.former_hosts.iter().any(|host| host.facts.is_err());
         let has_first = observed
             .machine("node-1")
             .is_some_and(|facts| facts.has_container("pg-1"));
@@ -237,7 +237,7 @@ impl<'d> Commit<'d> {
             shell: &shell,
             images: &SavedImages::default(),
             without,
-            patience: None,
+            timeout: None,
             skips_migrations: false,
             pass: &Pass::default(),
         };
@@ -265,8 +265,8 @@ impl<'d> Commit<'d> {
     }
 }
 
-fn listed(member: &Member) -> Listed {
-    Listed {
+fn listed(member: &Member) -> ListedMember {
+    ListedMember {
         id: format!("{}@{}", member.name, member.address),
         name: member.name.to_string(),
         addresses: vec![member.address.to_string()],
@@ -288,13 +288,13 @@ fn empty_hosts() {
     let unchanged = commit.plan(&hosts, &[]);
     assert!(unchanged.contains("needs 0 steps"), "{unchanged}");
     hosts.hosts.insert("node-2".to_owned(), empty_host());
-    commit.assert_whole("replaced-host", &hosts, &[]);
+    commit.assert_snapshots("replaced-host", &hosts, &[]);
     hosts.lists.clear();
     hosts
         .hosts
         .values_mut()
         .for_each(|facts| *facts = empty_host());
-    commit.assert_whole("first-start", &hosts, &[]);
+    commit.assert_snapshots("first-start", &hosts, &[]);
 }
 
 #[test]
@@ -333,7 +333,7 @@ fn a_release() {
     });
     let (before, after) = (Commit::of(&TEMPLATE), Commit::of(&release));
     let mut hosts = before.deployed();
-    after.assert_whole("release", &hosts, &[]);
+    after.assert_snapshots("release", &hosts, &[]);
     let mut sick = before.deployed();
     for number in [2, 3] {
         sick.hosts
@@ -373,13 +373,13 @@ fn each_pass_to_tls_and_back() {
 fn one_host_releases_and_grows() {
     let hosts = [("node-1", 11), ("node-2", 12), ("node-3", 13)];
     let descriptions = [
-        placed(&hosts[..1], 1),
-        placed(&hosts[..1], 2),
-        placed(&hosts, 1),
+        on_hosts(&hosts[..1], 1),
+        on_hosts(&hosts[..1], 2),
+        on_hosts(&hosts, 1),
     ];
     let [alone, release, grown] = descriptions.each_ref().map(Commit::of);
     assert_plan("release-on-one-host", &release.plan(&alone.deployed(), &[]));
-    grown.assert_whole("grow-from-one-host", &grown.finds(alone.deployed()), &[]);
+    grown.assert_snapshots("grow-from-one-host", &grown.finds(alone.deployed()), &[]);
 
     // With its former settings, the last member would take no writes.
     let observed = alone.finds(grown.deployed());
@@ -403,7 +403,7 @@ fn proxies_know_a_new_member_before_it_can_become_the_primary() {
         ("node-4", 14),
     ];
     let grown = edited(|_| {
-        let mut cluster = placed_cluster(&hosts, 1);
+        let mut cluster = cluster_on_hosts(&hosts, 1);
         for component in &mut cluster.components {
             let component: &mut dyn std::any::Any = component.as_mut();
             if let Some(pg) = component.downcast_mut::<Patroni>() {
@@ -412,7 +412,7 @@ fn proxies_know_a_new_member_before_it_can_become_the_primary() {
         }
         cluster
     });
-    let deployed = Commit::of(&placed(&hosts[..3], 1)).deployed();
+    let deployed = Commit::of(&on_hosts(&hosts[..3], 1)).deployed();
     let grown = Commit::of(&grown);
     let (_, stages) = grown.stages(&grown.finds(deployed), &[]).unwrap();
     let steps = stages.iter().flat_map(|stage| &stage.steps);
@@ -433,7 +433,7 @@ fn the_alerts_of_members_that_a_resumed_rollout_still_has_to_start_do_not_stop_i
             .containers
             .retain(|made| made.container.service != missing);
         // It makes a running member restart.
-        facts.elsewhere.insert("alertmanager-3".to_owned());
+        facts.foreign_containers.insert("alertmanager-3".to_owned());
         let (_, stages) = commit.stages(&observed, &[]).unwrap();
         let mut lines = stages.iter().flat_map(|stage| &stage.steps[0].lines);
         let watches = lines.any(|line| line.starts_with("no_new_alerts"));
@@ -467,12 +467,12 @@ fn hosts_whose_files_stay_get_the_new_settings() {
         cluster
     });
     let (before, after) = (Commit::of(&TEMPLATE), Commit::of(&larger));
-    after.assert_whole("change-on-one-host", &before.deployed(), &[]);
+    after.assert_snapshots("change-on-one-host", &before.deployed(), &[]);
 }
 
 #[test]
 fn the_restart_of_a_single_primary_promises_no_switchover() {
-    let alone = placed(&[("node-1", 11)], 1);
+    let alone = on_hosts(&[("node-1", 11)], 1);
     let commit = Commit::of(&alone);
     let mut observed = commit.deployed();
     let facts = observed.hosts.get_mut("node-1").unwrap();

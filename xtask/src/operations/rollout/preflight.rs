@@ -56,15 +56,15 @@ impl Rollout<'_> {
         let planner = self.planner(options, &secrets);
         if options.on == On::K3s {
             let admission = planner.admission(observed);
-            admission.must_be_free(On::K3s, observed)?;
+            admission.ensure_no_holds(On::K3s, observed)?;
             return admission.check_hosts(observed, Vec::new());
         }
         let waived = planner.admit(observed)?;
         if options.rolls_back || observed.has_survivors() {
             return Ok(waived);
         }
-        let former = observed.former.iter().flat_map(|host| &host.facts);
-        let histories = former.map(|facts| &facts.history);
+        let previous = observed.former_hosts.iter().flat_map(|host| &host.facts);
+        let histories = previous.map(|facts| &facts.history);
         refuse(missing_commits(
             self.plan.folder.as_str(),
             &options.checkout,
@@ -112,12 +112,14 @@ pub(crate) fn saved_images(
             "{folder}: {error}; `cargo xtask images {cluster} --save {folder}` fills it"
         ))
     })?;
-    let kept = SavedImages::read(&folder)?;
+    let saved_images = SavedImages::read(&folder)?;
     let needed = plan.workloads.iter();
     let needed = needed.map(|workload| workload.image.to_string());
-    let missing: BTreeSet<String> = needed.filter(|image| !kept.0.contains_key(image)).collect();
+    let missing: BTreeSet<String> = needed
+        .filter(|image| !saved_images.0.contains_key(image))
+        .collect();
     match missing.into_iter().collect::<Vec<_>>().as_slice() {
-        [] => Ok(kept),
+        [] => Ok(saved_images),
         missing => Err(Failure::Machine(format!(
             "nothing was changed: {folder} lacks {}; `cargo xtask images {cluster} --save {folder}` adds what is missing",
             missing.join(", ")

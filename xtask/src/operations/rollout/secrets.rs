@@ -9,12 +9,12 @@ use lurus_spec::plan::Plan;
 
 use super::{Options, Rollout};
 use crate::backend::shell::Shell;
-use crate::observe::drift::{few, line_digests};
+use crate::observe::drift::{abbreviate, line_digests};
 use crate::observe::facts::HostFacts;
 use crate::observe::secrets::LocalSecrets;
 use crate::repo::workspace::Workspace;
 use crate::safety::hosts::problems;
-use crate::secrets::{self, Absent, Scope, Scratch, guard, logins, previous_values, sealed};
+use crate::secrets::{self, MissingPolicy, Scope, Scratch, guard, logins, previous_values, sealed};
 use crate::system::outcome::{Failure, refuse};
 use crate::system::target::On;
 use crate::system::terminal::print;
@@ -49,7 +49,7 @@ impl Rollout<'_> {
         if options.consent.script().is_none() {
             return work(&copy);
         }
-        scratch.must_equal(self.workspace, self.compiled, options.on.name())?;
+        scratch.ensure_equal(self.workspace, self.compiled, options.on.name())?;
         work(self)
     }
 
@@ -70,38 +70,41 @@ impl Rollout<'_> {
         }
         // What a team deploys is committed first, and a job's files are gone when it ends.
         if sealed::is_sealed(workspace, compiled) || guard::is_ci() {
-            secrets::must_be_complete(workspace, compiled)?;
+            secrets::ensure_complete(workspace, compiled)?;
         }
-        self.must_have_secrets(options.on)?;
+        self.ensure_secrets(options.on)?;
         // Hosts are compared with this clone later, but Kubernetes would take another CA.
         if options.on == On::K3s {
-            secrets::with_fingerprint(workspace, compiled, |own| own.must_match(Some(On::K3s)))?;
+            secrets::with_fingerprint(workspace, compiled, |own| {
+                own.ensure_matches(Some(On::K3s))
+            })?;
         }
-        secrets::must_be_deployed(workspace, compiled)?;
-        self.must_not_need_rotation(options.on)?;
+        secrets::ensure_deployed(workspace, compiled)?;
+        self.ensure_no_rotation_needed(options.on)?;
         let unshared = sealed::unshared(workspace, compiled)?;
         super::name_waivers(&options.waivers.decide(unshared)?)?;
         let missing = guard::to_generate(workspace, compiled)?;
         if !missing.is_empty() {
-            print(&format!("the rollout generates {}\n", few(&missing)))?;
+            print(&format!("the rollout generates {}\n", abbreviate(&missing)))?;
         }
         // A script cannot store them, and a host that is left out would keep its old ones.
         if options.on == On::Hosts && options.consent.script().is_none() && self.without.is_empty()
         {
             secrets::tls::renew_if_due(workspace, plan, !guard::is_ci())?;
         }
-        let kept = secrets::keep(workspace, compiled, Scope::Deployed, Absent::Named)?;
+        let stored_secrets =
+            secrets::reconcile(workspace, compiled, Scope::Deployed, MissingPolicy::Named)?;
         if options.consent.plan.is_none() {
-            print(&kept.to_keep(compiled))?;
+            print(&stored_secrets.storage_advice(compiled))?;
         }
         if !missing.is_empty() {
             secrets::record(workspace, compiled)?;
         }
-        if let Some(missing) = kept.missing(workspace) {
+        if let Some(missing) = stored_secrets.missing(workspace) {
             return Err(Failure::Machine(missing));
         }
-        must_be_provided(workspace, compiled, plan)?;
-        logins::must_work(plan)
+        ensure_provided(workspace, compiled, plan)?;
+        logins::ensure_commands_work(plan)
     }
 
     /// The digests of what this clone would give these hosts.
@@ -129,8 +132,8 @@ impl Rollout<'_> {
     }
 
     /// Refuses to create secrets that the cluster has already. Hosts are asked only if this clone lacks some.
-    fn must_have_secrets(&self, on: On) -> Result<(), Failure> {
-        let lacks = guard::lacks(self.workspace, self.compiled)?;
+    fn ensure_secrets(&self, on: On) -> Result<(), Failure> {
+        let lacks = guard::missing_secrets(self.workspace, self.compiled)?;
         if lacks.secrets.is_empty() && !lacks.ca {
             return Ok(());
         }
@@ -155,7 +158,7 @@ impl Rollout<'_> {
                 || (on == On::K3s && has_none && !facts.done.is_empty())
         });
         let running: Vec<&str> = running.map(|(host, _)| host.as_str()).collect();
-        let way = match on {
+        let advice = match on {
             On::K3s => format!(
                 "copy generated/{cluster}/.env and generated/{cluster}/provided from whoever has rolled it out"
             ),
@@ -169,7 +172,7 @@ impl Rollout<'_> {
             .collect();
         if !running.is_empty() {
             found.push(format!(
-                "{cluster} is already on {}, with secrets that this clone lacks: {way}",
+                "{cluster} is already on {}, with secrets that this clone lacks: {advice}",
                 running.join(", ")
             ));
         }
@@ -177,7 +180,7 @@ impl Rollout<'_> {
     }
 
     /// Refuses a new value while hosts run with the old one. This comes before the copies are written: `rotate` finds the old value there.
-    fn must_not_need_rotation(&self, on: On) -> Result<(), Failure> {
+    fn ensure_no_rotation_needed(&self, on: On) -> Result<(), Failure> {
         let edited = guard::edited(self.workspace, self.compiled)?;
         if edited.is_empty() || on != On::Hosts {
             return Ok(());
@@ -196,11 +199,7 @@ impl Rollout<'_> {
 }
 
 /// Refuses to start members without the certificates that people provide.
-fn must_be_provided(
-    workspace: &Workspace,
-    compiled: &Compiled,
-    plan: &Plan,
-) -> Result<(), Failure> {
+fn ensure_provided(workspace: &Workspace, compiled: &Compiled, plan: &Plan) -> Result<(), Failure> {
     let store = workspace
         .generated
         .join(compiled.name.as_str())
@@ -216,7 +215,7 @@ fn must_be_provided(
             format!(
                 "put {} into {}",
                 files.join(" and "),
-                workspace.shown(&folder)
+                workspace.display_path(&folder)
             )
         })
     });

@@ -75,10 +75,11 @@ impl Rollout<'_> {
     fn new_images(&self, hosts: &BTreeMap<String, HostFacts>) -> Vec<String> {
         let lines = self.plan.members().filter_map(|(workload, member)| {
             let mut containers = hosts.get(member.host.as_str())?.containers.iter();
-            let own = containers.find(|own| own.container.service == member.name.as_str())?;
+            let container =
+                containers.find(|container| container.container.service == member.name.as_str())?;
             let mut pins = self.plan.inventory.images().iter();
             let pin = pins.find(|pin| pin.image == workload.image)?;
-            let (old, new) = (&own.image, workload.image.to_string());
+            let (old, new) = (&container.image, workload.image.to_string());
             // Docker may leave out the tag of an image with a digest.
             let is_same = old.rsplit('@').next() == new.rsplit('@').next();
             (!is_same && !old.starts_with("sha256:")).then(|| release(pin.name.as_str(), old, &new))

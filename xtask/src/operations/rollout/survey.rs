@@ -19,10 +19,10 @@ struct Survey {
 }
 
 impl Survey {
-    fn read(said: &str, host: &Host, waivers: Waivers) -> Self {
+    fn read(output: &str, host: &Host, waivers: Waivers) -> Self {
         let mut survey = Self::default();
         let (mut closed, mut named) = (Vec::new(), Vec::new());
-        for (kind, text) in said.lines().filter_map(|line| line.split_once(' ')) {
+        for (kind, text) in output.lines().filter_map(|line| line.split_once(' ')) {
             match kind {
                 "note" => survey.notes.push(text.to_owned()),
                 "refuse" => survey.refusals.push(text.to_owned()),
@@ -94,8 +94,8 @@ impl Rollout<'_> {
         let (mut notes, mut refusals) = (BTreeMap::new(), Vec::new());
         for (host, answer) in hosts.into_iter().zip(answers) {
             match answer {
-                Ok(said) => {
-                    let survey = Survey::read(&said, host, waivers);
+                Ok(output) => {
+                    let survey = Survey::read(&output, host, waivers);
                     notes.insert(host.name.to_string(), survey.notes);
                     refusals.extend(survey.refusals);
                 }
@@ -112,17 +112,17 @@ mod tests {
 
     use super::*;
 
-    const SAID: &str = "Welcome to node-1\nnote Docker will be installed\nport 22/tcp sshd\nport 8080/tcp nginx\nport 51820/udp \n";
+    const SAMPLE: &str = "Welcome to node-1\nnote Docker will be installed\nport 22/tcp sshd\nport 8080/tcp nginx\nport 51820/udp \n";
 
-    fn read(said: &str, anyway: bool) -> Survey {
+    fn read(output: &str, anyway: bool) -> Survey {
         let name = name!("node-1").as_str().parse().unwrap();
         let host = Host::new(name, 4, size!("8GiB"), size!("50GiB"));
-        Survey::read(said, &host, Waivers::of(anyway))
+        Survey::read(output, &host, Waivers::of(anyway))
     }
 
     #[test]
     fn ports_of_other_programs_are_not_closed_unasked() {
-        let survey = read(SAID, false);
+        let survey = read(SAMPLE, false);
         assert_eq!(survey.notes, ["Docker will be installed"]);
         let [refusal] = &survey.refusals[..] else {
             panic!("{survey:?}");
@@ -133,7 +133,7 @@ mod tests {
 
     #[test]
     fn anyway_closes_ports_and_overrules_nothing_else() {
-        let survey = read(&format!("{SAID}refuse ufw is active\n"), true);
+        let survey = read(&format!("{SAMPLE}refuse ufw is active\n"), true);
         let note = &survey.notes[1];
         assert!(
             note.starts_with("`--anyway` waives closed-port: "),

@@ -9,13 +9,13 @@ use std::time::Instant;
 use super::{Rotation, numbered, steps, warning};
 use crate::planner::rotation::Planner;
 use crate::planner::rotation::certificates::{Certificates, Phase, Round, Work};
-use crate::run::{Consent, Operation, Stopped};
+use crate::run::{Consent, Operation, StepFailure};
 use crate::safety::CheckedPlan;
 use crate::secrets::certificate::{Time, now};
-use crate::secrets::tls::{Store, Trial};
+use crate::secrets::tls::{CanaryBackup, Store};
 use crate::step::Stage;
 use crate::system::outcome::Failure;
-use crate::system::terminal::{GOOD, HEADING, eprint, print};
+use crate::system::terminal::{HEADING, SUCCESS, eprint, print};
 
 /// Renews the certificates of all members, or replaces their CA: `first` is the first phase of either.
 pub(super) fn rotate(
@@ -35,13 +35,13 @@ pub(super) fn rotate(
     }
     rotation.observe_for_certificates(&mut seen, &store.holders);
     let certificates = Certificates::new(plan, on, &store.holders, &seen, first, stored)
-        .map_err(|failure| seen.with_way_around(plan, failure))?;
+        .map_err(|failure| seen.with_workaround(plan, failure))?;
     let rounds = certificates
         .rounds
         .iter()
         .filter(|_| !certificates.is_broken);
     let due = Vec::from_iter(rounds.flat_map(|round| certificates.due(round, &seen)));
-    rotation.ask_members(&mut seen, &due, true)?;
+    rotation.query_members(&mut seen, &due, true)?;
     let mut preview = certificates.planner(seen, rotation.outage.waivers);
     let (planner, mut phases, mut overview) = (preview.confirmed(), Vec::new(), String::new());
     for rounds in certificates
@@ -62,7 +62,7 @@ pub(super) fn rotate(
         true => format!("resume replacing {what}?"),
         false => format!("replace {what}?"),
     };
-    let runner = rotation.runner(&certificates.members(&planner.seen), question, consent)?;
+    let runner = rotation.runner(&certificates.members(&planner.observed), question, consent)?;
     let mut run = Run {
         rotation,
         store,
@@ -71,7 +71,7 @@ pub(super) fn rotate(
         planner,
         overview,
         is_prepared: has_begun,
-        trial: None,
+        canary: None,
         is_restored: None,
         reloaded: Instant::now(),
     };
@@ -81,7 +81,7 @@ pub(super) fn rotate(
     let until = store.first_end(now())?.map(|(_, ends)| Time::minute(ends));
     let until = until.unwrap_or_default();
     print(&format!(
-        "{GOOD}replaced:{GOOD:#} {what}; the next expiry is on {until}\n"
+        "{SUCCESS}replaced:{SUCCESS:#} {what}; the next expiry is on {until}\n"
     ))
 }
 
@@ -94,7 +94,7 @@ struct Run<'a> {
     overview: String,
     /// Whether the store has the new certificates.
     is_prepared: bool,
-    trial: Option<Trial>,
+    canary: Option<CanaryBackup>,
     /// After the canary has failed, whether its copy has the old files again.
     is_restored: Option<bool>,
     reloaded: Instant,
@@ -105,7 +105,7 @@ impl Run<'_> {
         self.store.rotate(self.first.replaces())
     }
 
-    fn say_how_to_resume(&self) {
+    fn print_resume_hint(&self) {
         let resume = self.resume();
         eprint(&format!("if this is interrupted, `{resume}` resumes it\n"));
     }
@@ -115,12 +115,12 @@ impl Run<'_> {
         if !self.is_prepared {
             secrets.write(|| store.prepare(self.first, now()))?;
             self.is_prepared = true;
-            self.say_how_to_resume();
+            self.print_resume_hint();
         }
         let done = secrets.write(|| store.enter(phase, now()))?;
         self.certificates.stored.progress = Some((phase, done));
         if phase.changes_trust() && !self.certificates.is_broken {
-            self.certificates.stored.keeps_roots = store.keeps_roots(now())?;
+            self.certificates.stored.has_same_roots = store.has_same_roots(now())?;
         }
         Ok(())
     }
@@ -151,30 +151,30 @@ impl Operation for Run<'_> {
         let (rotation, round) = (self.rotation, &self.certificates.rounds[index]);
         let (phase, is_broken) = (round.phase, self.certificates.is_broken);
         match &round.work {
-            Work::LeaveOut if self.is_prepared => self.say_how_to_resume(),
-            Work::Try(canary) => {
+            Work::Skip if self.is_prepared => self.print_resume_hint(),
+            Work::Canary(canary) => {
                 let trial = rotation
                     .store
-                    .write(|| self.store.begin_trial(phase, canary.holder, now()));
+                    .write(|| self.store.begin_canary(phase, canary.holder, now()));
                 if trial.is_err() {
                     self.repeat_trust()?;
                 }
-                self.trial = Some(trial?);
+                self.canary = Some(trial?);
             }
             Work::Send => self.enter(phase)?,
             Work::Reload(readers) | Work::Restart(readers) => {
-                let seen = &mut self.planner.seen;
-                if self.planner.has_begun || is_broken {
+                let seen = &mut self.planner.observed;
+                if self.planner.is_resumed || is_broken {
                     let members = Vec::from_iter(readers.iter().map(|one| one.member));
                     rotation.update_states(seen, &members)?;
                 }
                 if !is_broken {
                     let due = self.certificates.due(round, seen);
-                    rotation.ask_members(seen, &due, false)?;
+                    rotation.query_members(seen, &due, false)?;
                 }
             }
             Work::AwaitReloads => self.certificates.since_reloads = self.reloaded.elapsed(),
-            Work::LeaveOut | Work::Check | Work::Verify(_) => {}
+            Work::Skip | Work::Check | Work::Verify(_) => {}
         }
         let round = &self.certificates.rounds[index];
         self.certificates.plan(round, &mut self.planner).map(Some)
@@ -192,10 +192,10 @@ impl Operation for Run<'_> {
         &mut self,
         index: usize,
         _: &Stage,
-        _: &Stopped,
+        _: &StepFailure,
         failure: Failure,
     ) -> Result<(), Failure> {
-        if let Some(trial) = self.trial.take() {
+        if let Some(trial) = self.canary.take() {
             let restored = self.rotation.store.write(|| trial.undo());
             self.is_restored = Some(restored.is_ok());
             self.repeat_trust()?;
@@ -209,7 +209,7 @@ impl Operation for Run<'_> {
     }
 
     fn end(&mut self, index: usize) -> Result<(), Failure> {
-        self.trial = None;
+        self.canary = None;
         if matches!(self.certificates.rounds[index].work, Work::Reload(_)) {
             self.reloaded = Instant::now();
         }
@@ -221,7 +221,7 @@ impl Operation for Run<'_> {
 
     fn advise(&self, index: usize, mut failure: Failure, is_undone: bool) -> Failure {
         let (Round { work, .. }, resume) = (&self.certificates.rounds[index], self.resume());
-        if let (Work::Try(canary), Some(is_restored)) = (work, self.is_restored) {
+        if let (Work::Canary(canary), Some(is_restored)) = (work, self.is_restored) {
             let state = match is_restored && is_undone {
                 true => "is healthy with its old certificate again",
                 false => "may still use the new certificate",

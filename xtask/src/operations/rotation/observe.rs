@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use lurus_spec::plan::{Kind, Member, Workload};
-use lurus_spec::targets::Holder;
+use lurus_spec::targets::CertificateHolder;
 use lurus_spec::targets::k3s::K3s;
 
 use super::{Rotation, hosts_of, pods, warning};
@@ -11,9 +11,9 @@ use crate::backend::answer::Answer;
 use crate::backend::served_certificates;
 use crate::observe::drift::line_digests;
 use crate::observe::hosts::Observed;
-use crate::observe::{Observer, Question, Topic};
+use crate::observe::{Observer, Query, Topic};
 use crate::safety::primaries;
-use crate::safety::rotation::{BEHIND, Situation, see_status};
+use crate::safety::rotation::{MAX_CLOCK_LAG, Situation, see_status};
 use crate::secrets::certificate::now;
 use crate::system::outcome::Failure;
 use crate::system::target::On;
@@ -23,7 +23,7 @@ impl Rotation<'_> {
     /// For the hosts of these members. A team may reach Kubernetes by `kubectl` alone.
     fn observer(&self, members: &[&Member]) -> Observer<'_> {
         let hosts = hosts_of(members).into_iter().filter(|_| self.on != On::K3s);
-        Observer::through(self.plan, self.on, self.ask)
+        Observer::with_runner(self.plan, self.on, self.ask)
             .only(hosts)
             .without(self.outage.without)
     }
@@ -59,7 +59,7 @@ impl Rotation<'_> {
         let digests = match host {
             Some(host) => {
                 let digests = observed.hosts.get(host).map(|facts| facts.secrets.clone());
-                digests.ok_or_else(|| observed.silent.get(host).cloned().unwrap_or_default())
+                digests.ok_or_else(|| observed.unreachable.get(host).cloned().unwrap_or_default())
             }
             // The reason may quote a value.
             None => (self.ask)(&K3s::variables(self.plan))
@@ -75,8 +75,12 @@ impl Rotation<'_> {
     }
 
     /// Asks for the clocks, and for the routes to the members' ports.
-    pub(super) fn observe_for_certificates(&self, seen: &mut Situation, holders: &[Holder<'_>]) {
-        let (plan, ask, least) = (self.plan, self.ask, now() - BEHIND);
+    pub(super) fn observe_for_certificates(
+        &self,
+        seen: &mut Situation,
+        holders: &[CertificateHolder<'_>],
+    ) {
+        let (plan, ask, min) = (self.plan, self.ask, now() - MAX_CLOCK_LAG);
         match self.on {
             On::Local => {
                 for holder in holders {
@@ -100,12 +104,12 @@ impl Rotation<'_> {
                         .extend(plan.members().map(|(_, one)| one.name.to_string()));
                 }
             }
-            On::Hosts => seen.late.retain(|host| {
+            On::Hosts => seen.lagging_clocks.retain(|host| {
                 let mut members = holders.iter().flat_map(|holder| holder.members);
                 members.any(|member| member.host.as_str() == host)
             }),
-            On::K3s => match is_behind(ask(K3s::CLOCKS), least) {
-                Answer::Yes => seen.late.push("Kubernetes".to_owned()),
+            On::K3s => match is_behind(ask(K3s::CLOCKS), min) {
+                Answer::Yes => seen.lagging_clocks.push("Kubernetes".to_owned()),
                 Answer::No => {}
                 Answer::Unknown(why) => seen.unknown_clock = Some(why),
             },
@@ -113,7 +117,7 @@ impl Rotation<'_> {
     }
 
     /// Asks for the primaries among those that restart. The `first` time, they need not answer yet, and the alerts are noted.
-    pub(super) fn ask_members(
+    pub(super) fn query_members(
         &self,
         seen: &mut Situation,
         due: &[(&Workload, &Member)],
@@ -123,10 +127,10 @@ impl Rotation<'_> {
             let is_due = due.iter().any(|(_, one)| one.name == member.name);
             is_due && group.kind == Kind::Service && !seen.is_stopped(member)
         }));
-        let mut questions = Question::roles(asked.iter().copied());
+        let mut questions = Query::roles(asked.iter().copied());
         // While a host is down, its alerts begin to fire one by one.
-        if first && seen.without.is_empty() {
-            questions.extend(Question::alerts(self.plan, |_| true));
+        if first && seen.down_hosts.is_empty() {
+            questions.extend(Query::alerts(self.plan, |_| true));
         }
         let mut observed = Observed::default();
         self.observer(&[]).ask(&mut observed, &questions);
@@ -145,21 +149,21 @@ impl Rotation<'_> {
         let observed = self.observer(members).observe(&[Topic::Containers]);
         let states = observed
             .all_states(self.plan)
-            .map_err(|silent| Failure::Machine(silent.join("; ")))?;
+            .map_err(|unreachable| Failure::Machine(unreachable.join("; ")))?;
         seen.states.extend(states);
         Ok(())
     }
 }
 
-/// Whether the newest of the times that Kubernetes has printed is before the minute of `least`.
-fn is_behind(reply: Result<String, String>, least: i64) -> Answer {
+/// Whether the newest of the times that Kubernetes has printed is before the minute of `min`.
+fn is_behind(reply: Result<String, String>, min: i64) -> Answer {
     let text = match reply {
         Ok(text) => text,
         Err(why) => return Answer::Unknown(why),
     };
     let times = text.lines().filter_map(|line| line.trim().parse().ok());
     match times.map(jiff::Timestamp::as_second).max() {
-        Some(latest) if latest < least - least % 60 => Answer::Yes,
+        Some(latest) if latest < min - min % 60 => Answer::Yes,
         Some(_) => Answer::No,
         None => Answer::Unknown("no node has a lease with a time".to_owned()),
     }
@@ -185,7 +189,7 @@ mod tests {
             };
             let mut seen = Situation::default();
             seen.unknown_clock = Some(why);
-            let refusal = seen.must_take_certificates(Vec::new(), String::new());
+            let refusal = seen.ensure_certificates_usable(Vec::new(), String::new());
             assert!(format!("{refusal:?}").contains("cannot tell the time"));
         }
     }

@@ -21,7 +21,7 @@ use crate::secrets::rotation::Pending;
 use crate::step::Stage;
 use crate::system::outcome::Failure;
 use crate::system::target::On;
-use crate::system::terminal::{GOOD, HEADING, WARNING, count, eprint, print};
+use crate::system::terminal::{HEADING, SUCCESS, WARNING, count, eprint, print};
 
 pub(super) struct Run<'a> {
     rotation: &'a Rotation<'a>,
@@ -33,7 +33,7 @@ pub(super) struct Run<'a> {
     /// Whether the operator has named no secret.
     is_all: bool,
     /// The changes whose new values are in the copies of the target.
-    copied: BTreeSet<usize>,
+    distributed: BTreeSet<usize>,
 }
 
 /// Plans the rotation of these secrets, and of those whose rotation has begun.
@@ -43,7 +43,7 @@ pub(super) fn prepare<'a>(
 ) -> Result<Run<'a>, Failure> {
     let (observed, seen) = rotation.observe();
     Run::new(rotation, names, &observed, seen.clone())
-        .map_err(|failure| seen.with_way_around(rotation.plan, failure))
+        .map_err(|failure| seen.with_workaround(rotation.plan, failure))
 }
 
 impl<'a> Run<'a> {
@@ -54,9 +54,9 @@ impl<'a> Run<'a> {
         mut seen: Situation,
     ) -> Result<Self, Failure> {
         let (plan, on, store) = (rotation.plan, rotation.on, &rotation.store);
-        store.learn_running_values(&seen.without, |host| rotation.digests(observed, host))?;
+        store.learn_running_values(&seen.down_hosts, |host| rotation.digests(observed, host))?;
         let (pending, changes) = store.pending(names)?;
-        let has_begun = changes.iter().any(|change| change.has_begun);
+        let has_begun = changes.iter().any(|change| change.is_resumed);
         if has_begun {
             seen.leave_out_empty_hosts(plan);
         } else {
@@ -68,7 +68,7 @@ impl<'a> Run<'a> {
         }
         let rounds = &passwords.rounds;
         let due = Vec::from_iter(rounds.iter().flat_map(|round| passwords.due(round, &seen)));
-        rotation.ask_members(&mut seen, &due, true)?;
+        rotation.query_members(&mut seen, &due, true)?;
         let mut preview = Planner::new(plan, on, seen, has_begun, rotation.outage.waivers);
         let (planner, mut phases) = (preview.confirmed(), Vec::new());
         let mut overview = String::from_iter(passwords.changes.iter().map(Change::text));
@@ -87,19 +87,19 @@ impl<'a> Run<'a> {
             phases,
             overview,
             is_all: names.is_empty(),
-            copied: BTreeSet::new(),
+            distributed: BTreeSet::new(),
         })
     }
 
     pub(super) fn start(mut self, consent: &Consent) -> Result<(), Failure> {
         let (rotation, changes) = (self.rotation, self.passwords.changes.len());
-        if changes == 0 && !self.planner.has_begun {
+        if changes == 0 && !self.planner.is_resumed {
             return print("there is no secret to rotate\n");
         }
         let (cluster, target) = (&rotation.plan.folder, rotation.on.name());
         let what = format!("{} of {cluster} on {target}", count(changes, "secret"));
         // After a rotation has ended, the command that resumed it begins a new one.
-        let question = match (self.planner.has_begun, self.is_all) {
+        let question = match (self.planner.is_resumed, self.is_all) {
             (true, _) => format!("resume the rotation of {what}?"),
             (false, true) => format!("no rotation is unfinished; start a new rotation of {what}?"),
             (false, false) => format!("rotate {what}?"),
@@ -122,20 +122,21 @@ impl<'a> Run<'a> {
             .passwords
             .postponed
             .iter()
-            .filter(|change| change.has_begun);
-        begun.try_for_each(|change| store.take_back(&self.pending, &change.name))
+            .filter(|change| change.is_resumed);
+        begun.try_for_each(|change| store.abort(&self.pending, &change.name))
     }
 
     fn copy(&mut self, place: usize) -> Result<(), Failure> {
-        if !self.copied.insert(place) {
+        if !self.distributed.insert(place) {
             return Ok(());
         }
         let rotation = self.rotation;
         rotation.store.copy(&self.passwords.changes[place].name)?;
         // Kubernetes has the values once for all members. A host gets its copy with each member.
         if rotation.on == On::K3s {
-            let given = pods::given(rotation.plan).and_then(|copy| (rotation.ask)(&copy.give));
-            given.map_err(Failure::Machine)?;
+            let provided = pods::provided_secret(rotation.plan)
+                .and_then(|copy| (rotation.ask)(&copy.apply_command));
+            provided.map_err(Failure::Machine)?;
         }
         Ok(())
     }
@@ -143,7 +144,7 @@ impl<'a> Run<'a> {
     /// Compose leaves a container alone that has the values, but Kubernetes would replace the pod again.
     fn skip_current_pods(&mut self, phase: usize) -> Result<(), Failure> {
         let (rotation, round) = (self.rotation, &self.passwords.rounds[phase]);
-        for (group, member) in self.passwords.due(round, &self.planner.seen) {
+        for (group, member) in self.passwords.due(round, &self.planner.observed) {
             if group.kind == Kind::Service
                 && pods::has_values(rotation.plan, group, member, rotation.ask)
                     .map_err(Failure::Machine)?
@@ -164,11 +165,11 @@ impl Operation for Run<'_> {
     }
 
     fn begin(&mut self, phase: usize) -> Result<Option<CheckedPlan>, Failure> {
-        let (rotation, has_begun) = (self.rotation, self.planner.has_begun);
+        let (rotation, has_begun) = (self.rotation, self.planner.is_resumed);
         if phase == 0 {
             self.store_new_values()?;
             if has_begun {
-                rotation.update_states(&mut self.planner.seen, &self.passwords.members())?;
+                rotation.update_states(&mut self.planner.observed, &self.passwords.members())?;
             }
         }
         if self.passwords.rounds[phase].needs_copies() {
@@ -180,8 +181,8 @@ impl Operation for Run<'_> {
             }
         }
         let round = &self.passwords.rounds[phase];
-        let due = self.passwords.due(round, &self.planner.seen);
-        rotation.ask_members(&mut self.planner.seen, &due, false)?;
+        let due = self.passwords.due(round, &self.planner.observed);
+        rotation.query_members(&mut self.planner.observed, &due, false)?;
         self.passwords.plan(round, &mut self.planner).map(Some)
     }
 
@@ -205,16 +206,16 @@ impl Operation for Run<'_> {
     }
 
     fn end(&mut self, phase: usize) -> Result<(), Failure> {
-        for place in self.passwords.rounds[phase].ends.clone() {
+        for place in self.passwords.rounds[phase].completed.clone() {
             self.copy(place)?;
             let change = &self.passwords.changes[place];
             self.rotation.store.end(change)?;
-            let mut said = format!("{GOOD}changed:{GOOD:#} {}\n", change.name);
+            let mut message = format!("{SUCCESS}changed:{SUCCESS:#} {}\n", change.name);
             if change.is_key {
-                said += &self.rotation.store.former(&change.name);
+                message += &self.rotation.store.previous_key_path(&change.name);
             }
             // A lost terminal is no reason to leave the other secrets half-way.
-            let _ = print(&said);
+            let _ = print(&message);
         }
         Ok(())
     }
@@ -235,7 +236,7 @@ impl Operation for Run<'_> {
             "{names} {is} only partly rotated: fix the cause, and run `{}` to resume\n\
              to roll back instead, first swap the old and the new value of {names} in {}",
             store.resume(),
-            store.shown()
+            store.display_path()
         ))
     }
 }

@@ -14,7 +14,7 @@ use crate::fixture::template::{TEMPLATE, assert_commands, assert_plan, shell};
 use crate::run::Operation as _;
 use crate::run::session::listing;
 use crate::safety::Waivers;
-use crate::secrets::{Absent, keep, tls};
+use crate::secrets::{MissingPolicy, reconcile, tls};
 use crate::step::Stage;
 
 /// What a host says that runs as described. The members on node-1 lead, and no alert fires.
@@ -59,7 +59,7 @@ fn stages(down: &[String], work: impl FnOnce(&mut Rotation<'_>)) -> Vec<Stage> {
     let generated = Utf8PathBuf::try_from(folder.path().join("generated")).unwrap();
     let workspace = &Workspace::new(Spec::default(), Some(generated)).unwrap();
     let compiled = &TEMPLATE.compiled[0];
-    keep(workspace, compiled, Scope::Deployed, Absent::Named).unwrap();
+    reconcile(workspace, compiled, Scope::Deployed, MissingPolicy::Named).unwrap();
     let mut shell = shell(workspace.above_generated());
     shell.prelude.insert_str(0, FUNCTIONS);
     shell.prelude += "lock() { :; }; unlock() { :; }; read_history() { :; }\n";
@@ -84,21 +84,21 @@ fn stages(down: &[String], work: impl FnOnce(&mut Rotation<'_>)) -> Vec<Stage> {
 
 #[test]
 fn all_passwords_run_as_they_were_shown() {
-    let mut shown = String::new();
+    let mut preview_text = String::new();
     let stages = stages(&[], |rotation| {
         let run = passwords::prepare(rotation, &[]).unwrap();
-        shown = run.overview().unwrap();
+        preview_text = run.overview().unwrap();
         run.start(&Consent::GIVEN).unwrap();
     });
     let listed = listing("shop", &stages);
-    let [shown, run] = [&shown, &listed].map(|text| {
+    let [preview_text, run] = [&preview_text, &listed].map(|text| {
         let steps = text
             .lines()
             .rev()
             .take_while(|line| !line.ends_with(" steps"));
         Vec::from_iter(steps.map(|line| &line[5..]))
     });
-    assert_eq!(shown, run);
+    assert_eq!(preview_text, run);
     assert_plan("rotation", &listed);
     assert_commands("rotation", &stages);
 }
@@ -116,13 +116,13 @@ fn with_a_host_down_outages_are_shown_and_a_new_ca_needs_consent_unless_it_has_b
     let stages = stages(&["node-2".to_owned()], |rotation| {
         // Commits wait while the last standby restarts.
         rotation.outage.waivers = Waivers::of(true);
-        let shown = passwords::prepare(rotation, &[])
+        let preview_text = passwords::prepare(rotation, &[])
             .unwrap()
             .overview()
             .unwrap();
         rotation.outage.waivers = Waivers::of(false);
-        let shown = anstream::adapter::strip_str(&shown).to_string();
-        let notes = shown.lines().map(str::trim);
+        let preview_text = anstream::adapter::strip_str(&preview_text).to_string();
+        let notes = preview_text.lines().map(str::trim);
         let notes = notes.filter(|line| {
             line.starts_with("outage") || line.starts_with("warning") || line.contains(" waives ")
         });

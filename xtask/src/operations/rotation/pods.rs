@@ -2,14 +2,14 @@
 
 use lurus_spec::plan::{Member, Plan, Workload};
 use lurus_spec::targets::k3s::is_deployment;
-use lurus_spec::targets::k3s::{Given, K3s};
+use lurus_spec::targets::k3s::{K3s, ProvidedSecret};
 use serde_json::Value;
 
-use crate::backend::runtime::Ask;
+use crate::backend::runtime::RunQuery;
 
 /// Says if Kubernetes has other secrets than the copy on this machine: members would get several new values at once.
-pub(super) fn difference(plan: &Plan, ask: &Ask<'_>) -> Option<String> {
-    let compared = given(plan).and_then(|given| ask(&given.differs));
+pub(super) fn difference(plan: &Plan, ask: &RunQuery<'_>) -> Option<String> {
+    let compared = provided_secret(plan).and_then(|provided| ask(&provided.differs));
     match compared {
         Ok(said) if said.is_empty() => None,
         Ok(_) => Some("Kubernetes does not have the current secrets".to_owned()),
@@ -18,11 +18,11 @@ pub(super) fn difference(plan: &Plan, ask: &Ask<'_>) -> Option<String> {
 }
 
 /// The copy that Kubernetes gets, and how.
-pub(super) fn given(plan: &Plan) -> Result<Given, String> {
+pub(super) fn provided_secret(plan: &Plan) -> Result<ProvidedSecret, String> {
     let secrets = K3s::secrets(plan, &format!("generated/{}", plan.folder));
     // The others are certificates and logins.
     let mut copies = secrets.into_iter();
-    let copy = copies.find(|given| given.has_variables);
+    let copy = copies.find(|provided| provided.has_variables);
     copy.ok_or_else(|| "Kubernetes gets no secrets".to_owned())
 }
 
@@ -31,9 +31,9 @@ pub(super) fn has_values(
     plan: &Plan,
     workload: &Workload,
     member: &Member,
-    ask: &Ask<'_>,
+    ask: &RunQuery<'_>,
 ) -> Result<bool, String> {
-    let times = ask(&K3s::given_since(plan))?;
+    let times = ask(&K3s::applied_since(plan))?;
     let kubectl = format!("kubectl -n {}", plan.identity().project());
     let group = &workload.name;
     let line = format!("{kubectl} get pods -l app.kubernetes.io/name={group} -o json");
@@ -56,7 +56,7 @@ mod tests {
     use lurus_spec::plan::Platform as _;
 
     use super::*;
-    use crate::backend::runtime::{OnK3s, Runtime as _};
+    use crate::backend::runtime::{K3sRuntime, Runtime as _};
     use crate::step::{Reason, Restart};
 
     /// An interruption before the last member would else give all others new pods again, and PostgreSQL another primary.
@@ -98,7 +98,7 @@ mod tests {
             reason: Reason::Secrets,
             is_running: false,
         };
-        let line = OnK3s::new(plan).restart(&[task]).concat();
+        let line = K3sRuntime::new(plan).restart(&[task]).concat();
         let applied = "\nkubectl apply -l app.kubernetes.io/name=nats-streams -k generated/";
         assert!(line.contains(applied), "{line}");
     }

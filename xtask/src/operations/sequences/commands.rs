@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use lurus_spec::plan::Kind;
 
 use super::commit::Commit;
-use super::simulated_cluster::World;
+use super::simulated_cluster::SimulatedCluster;
 use crate::Spec;
 use crate::fixture::template::shell;
 use crate::observe::hosts::Observed;
@@ -43,12 +43,12 @@ impl From<Failure> for Stop {
 /// What a command has done.
 #[derive(Clone)]
 struct Run {
-    world: World,
+    cluster: SimulatedCluster,
     /// Their IDs.
     steps: Vec<String>,
     outages: BTreeSet<String>,
     /// If they are wanted, the states after the steps that changed something, with their titles.
-    cuts: Option<Vec<(String, World)>>,
+    cuts: Option<Vec<(String, SimulatedCluster)>>,
 }
 
 pub(super) struct Terminal {
@@ -73,7 +73,7 @@ impl Terminal {
                 from: None,
                 rolls_back: false,
                 starts_empty: false,
-                extent: Extent::Whole,
+                extent: Extent::Full,
             },
             workspace,
             runs: BTreeMap::new(),
@@ -84,10 +84,10 @@ impl Terminal {
     /// The states that an undisturbed command goes through.
     pub(super) fn cuts(
         &mut self,
-        world: &World,
+        world: &SimulatedCluster,
         commit: &'static Commit,
         line: &str,
-    ) -> Vec<(String, World)> {
+    ) -> Vec<(String, SimulatedCluster)> {
         let mut run = Run::from(world);
         run.cuts = Some(vec![("the start".to_owned(), world.clone())]);
         self.command(&mut run, commit, line).unwrap();
@@ -97,31 +97,31 @@ impl Terminal {
 
     pub(super) fn run(
         &mut self,
-        world: &mut World,
+        world: &mut SimulatedCluster,
         commit: &'static Commit,
         line: &str,
     ) -> Result<(), Stop> {
         let (run, result) = self.cached(world, commit, line);
-        *world = run.world;
+        *world = run.cluster;
         result
     }
 
     /// The IDs of the steps of a command that succeeds, and the groups that it interrupts.
-    pub(super) fn whole(
+    pub(super) fn run_to_end(
         &mut self,
-        world: &mut World,
+        world: &mut SimulatedCluster,
         commit: &'static Commit,
         line: &str,
     ) -> (Vec<String>, BTreeSet<String>) {
         let (run, result) = self.cached(world, commit, line);
         assert!(result.is_ok(), "{result:?} after {:#?}", run.steps);
-        *world = run.world;
+        *world = run.cluster;
         (run.steps, run.outages)
     }
 
-    pub(super) fn must_have_nothing_to_do(
+    pub(super) fn ensure_nothing_to_do(
         &mut self,
-        world: &World,
+        world: &SimulatedCluster,
         commit: &'static Commit,
     ) -> Result<(), Stop> {
         let (run, result) = self.cached(world, commit, super::ROLLOUT);
@@ -133,7 +133,7 @@ impl Terminal {
 
     fn cached(
         &mut self,
-        world: &World,
+        world: &SimulatedCluster,
         commit: &'static Commit,
         line: &str,
     ) -> (Run, Result<(), Stop>) {
@@ -158,7 +158,7 @@ impl Terminal {
             // The model has no rows, so only the rollout of this procedure is left.
             ["restore", "shop", "--site"] => {
                 if run
-                    .world
+                    .cluster
                     .hosts
                     .values()
                     .any(|host| !host.volumes.is_empty())
@@ -169,10 +169,10 @@ impl Terminal {
             }
             ["restore", "shop", "pg"] => {
                 let mut members = named(commit.plan(), "pg")?.into_iter();
-                if members.all(|(group, one)| !run.world.runs(group, &Instance::of(one))) {
+                if members.all(|(group, one)| !run.cluster.runs(group, &Instance::of(one))) {
                     return Err(Stop::Fault("pg has not started".to_owned()));
                 }
-                run.world
+                run.cluster
                     .hosts
                     .values_mut()
                     .for_each(|host| host.guard = None);
@@ -181,17 +181,17 @@ impl Terminal {
             // A procedure has no effects that the checker knows, so this is what its runbook promises.
             ["run", "shop", "quorum-recovery", member] => {
                 let (workload, _) = named(commit.plan(), member)?[0];
-                let voters = &mut run.world.group(workload.name.as_str()).voters;
+                let voters = &mut run.cluster.group(workload.name.as_str()).voters;
                 voters.retain(|one| one.member == *member);
                 Ok(())
             }
             ["switchover", "shop", store, "--to", member] => {
                 let primary = Instance::of(named(commit.plan(), member)?[0].1);
-                run.world.group(store).primaries = [primary].into();
+                run.cluster.group(store).primaries = [primary].into();
                 Ok(())
             }
             words => {
-                let plan = in_place(commit, &run.world.observe(commit, &[]), words)?;
+                let plan = in_place(commit, &run.cluster.observe(commit, &[]), words)?;
                 run.replay(commit, &plan)
             }
         }
@@ -212,11 +212,11 @@ impl Terminal {
             shell: &shell(self.workspace.above_generated()),
             images: &SavedImages::default(),
             without,
-            patience: None,
+            timeout: None,
             skips_migrations: false,
             pass: &Pass::default(),
         };
-        let mut observed = run.world.observe(commit, without);
+        let mut observed = run.cluster.observe(commit, without);
         whole.planner(options, secrets).admit(&observed)?;
         let mut passes = whole.passes(options, &observed)?;
         let last = passes.pop().unwrap_or_default();
@@ -232,13 +232,13 @@ impl Terminal {
                 ..whole
             };
             if at > 0 || pass.places_members() {
-                observed = run.world.observe(files, without);
+                observed = run.cluster.observe(files, without);
                 rollout.planner(options, secrets).admit(&observed)?;
             }
             let plan = &rollout.order_components(options, &observed.hosts)?;
             let differences = self
                 .differences
-                .entry(compared(&run.world, files, &observed));
+                .entry(compared(&run.cluster, files, &observed));
             let differences = differences
                 .or_insert_with(|| Differences::of(&files.description, &observed).unwrap());
             let rollout = Rollout { plan, ..rollout };
@@ -254,20 +254,27 @@ impl Terminal {
 }
 
 /// All that [`Differences`] depend on. Former hosts keep their names here.
-fn compared(world: &World, commit: &Commit, observed: &Observed) -> String {
+fn compared(world: &SimulatedCluster, commit: &Commit, observed: &Observed) -> String {
     let hosts = observed.hosts.keys().map(|name| {
         let host = world.hosts.get(name).filter(|host| host.home.is_some());
-        let files = host.map(|own| (own.home, own.before, own.attempted, own.marks.get("first")));
+        let files = host.map(|item| {
+            (
+                item.home,
+                item.before,
+                item.attempted,
+                item.marks.get("first"),
+            )
+        });
         (name, files)
     });
     format!("{commit:?} {:?}", Vec::from_iter(hosts))
 }
 
-fn in_place(commit: &Commit, observed: &Observed, words: &[&str]) -> Result<CheckedPlan, Failure> {
+fn in_place(commit: &Commit, observed: &Observed, args: &[&str]) -> Result<CheckedPlan, Failure> {
     let plan = commit.plan();
     let cluster = InPlace::of(plan, On::Hosts, observed, Default::default())?;
     let host = |name: &str| cluster.named(&[name.to_owned()]);
-    match words {
+    match args {
         ["restart", "shop", names @ ..] => {
             let members = names.iter().flat_map(|name| named(plan, name).unwrap());
             let members = members.filter(|(group, _)| group.kind == Kind::Service);
@@ -287,10 +294,10 @@ fn in_place(commit: &Commit, observed: &Observed, words: &[&str]) -> Result<Chec
     }
 }
 
-impl From<&World> for Run {
-    fn from(world: &World) -> Self {
+impl From<&SimulatedCluster> for Run {
+    fn from(world: &SimulatedCluster) -> Self {
         Self {
-            world: world.clone(),
+            cluster: world.clone(),
             steps: Vec::new(),
             outages: BTreeSet::new(),
             cuts: None,
@@ -300,22 +307,22 @@ impl From<&World> for Run {
 
 impl Run {
     fn replay(&mut self, commit: &'static Commit, plan: &CheckedPlan) -> Result<(), Stop> {
-        self.world.describe(commit);
+        self.cluster.describe(commit);
         for name in plan.outages() {
             self.outages.insert(name.clone());
-            let group = self.world.group(name);
+            let group = self.cluster.group(name);
             if group.ready.len().min(group.described.len()) >= 3 {
                 return Err(Stop::Fault(format!("{name} has a needless outage")));
             }
         }
         for step in plan.stages().iter().flat_map(|stage| &stage.steps) {
             let title = step.action.title();
-            let result = self.world.apply(commit, step);
+            let result = self.cluster.apply(commit, step);
             result.map_err(|why| Stop::Fault(format!("at \"{title}\", {why}")))?;
             if let Some(cuts) = &mut self.cuts
-                && cuts.last().is_none_or(|(_, last)| *last != self.world)
+                && cuts.last().is_none_or(|(_, last)| *last != self.cluster)
             {
-                cuts.push((title.clone(), self.world.clone()));
+                cuts.push((title.clone(), self.cluster.clone()));
             }
             self.steps.push(step.action.id());
         }
@@ -326,9 +333,9 @@ impl Run {
 #[test]
 fn a_plan_that_lacks_its_switchover_is_found_out() {
     let commit = super::TEMPLATE.commit();
-    let mut world = World::deployed(commit);
-    let words = ["maintenance", "shop", "node-1"];
-    let plan = in_place(commit, &world.observe(commit, &[]), &words).unwrap();
+    let mut world = SimulatedCluster::deployed(commit);
+    let args = ["maintenance", "shop", "node-1"];
+    let plan = in_place(commit, &world.observe(commit, &[]), &args).unwrap();
     let steps = plan.stages().iter().flat_map(|stage| &stage.steps);
     let mut steps = steps.filter(|step| !step.action.id().starts_with("move-primaries"));
     let why = steps

@@ -178,7 +178,7 @@ impl Commit {
             description: Description {
                 compiled: vec![compiled],
                 named: BTreeMap::new(),
-                scope: Scope::Whole,
+                scope: Scope::All,
             },
         }
     }

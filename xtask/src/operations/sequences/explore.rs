@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 
 use super::commands::{Stop, Terminal};
 use super::commit::Commit;
-use super::simulated_cluster::World;
+use super::simulated_cluster::SimulatedCluster;
 
 pub(super) const ROLLOUT: &str = "rollout shop";
 /// How many cases of a rollout run without `PLAN_CASES`.
 const SAMPLE: usize = 2;
 /// As in the sequence test.
-const MOST_COMMANDS: usize = 3;
+const MAX_COMMANDS: usize = 3;
 
 /// What happens once the command has been cut.
 #[derive(Clone, Copy, Debug)]
@@ -22,25 +22,29 @@ enum Event<'a> {
 }
 
 /// Panics with all cases that do not converge. Returns the state after the undisturbed command.
-pub(super) fn explore(start: &World, commit: &'static Commit, line: &str) -> World {
+pub(super) fn explore(
+    start: &SimulatedCluster,
+    commit: &'static Commit,
+    line: &str,
+) -> SimulatedCluster {
     let mut operator = Operator::new();
     let cuts = operator.terminal.cuts(start, commit, line);
     let end = &cuts[cuts.len() - 1].1;
     let goal = match line.starts_with("maintenance") && !line.ends_with("--end") {
         true => end.facts(),
-        false => World::deployed(commit).facts(),
+        false => SimulatedCluster::deployed(commit).facts(),
     };
     same(&end.facts(), &goal).unwrap();
 
     let mut deployed = start.hosts.values().filter_map(|host| host.home);
-    let former = deployed.find(|other| *other != commit);
-    operator.moves_majority = former.is_some_and(|former| {
-        let names = former.hosts.keys();
+    let previous = deployed.find(|other| *other != commit);
+    operator.moves_majority = previous.is_some_and(|previous| {
+        let names = previous.hosts.keys();
         let leaving = names.filter(|name| !commit.hosts.contains_key(*name));
-        former.hosts.len() == commit.hosts.len() && leaving.count() * 2 > commit.hosts.len()
+        previous.hosts.len() == commit.hosts.len() && leaving.count() * 2 > commit.hosts.len()
     });
     let mut events = vec![Event::Repeated];
-    events.extend(former.map(|_| Event::Reverted));
+    events.extend(previous.map(|_| Event::Reverted));
     for host in end.hosts.keys() {
         events.extend([Event::HostReturns(host), Event::HostLost(host)]);
     }
@@ -53,8 +57,8 @@ pub(super) fn explore(start: &World, commit: &'static Commit, line: &str) -> Wor
 
     let mut faults = Vec::new();
     for ((title, cut), event) in quick.into_iter().chain(sample(&slow)) {
-        let result = match former.filter(|_| matches!(event, Event::Reverted)) {
-            Some(former) => operator.revert(cut, commit, former, &start.facts()),
+        let result = match previous.filter(|_| matches!(event, Event::Reverted)) {
+            Some(previous) => operator.revert(cut, commit, previous, &start.facts()),
             None => operator.converge(cut, commit, line, event, &goal),
         };
         let typed = std::mem::take(&mut operator.typed).join("; ");
@@ -79,9 +83,9 @@ pub(super) fn sample<T: Copy>(cases: &[T]) -> impl Iterator<Item = T> {
 }
 
 pub(super) fn same(found: &BTreeSet<String>, goal: &BTreeSet<String>) -> Result<(), Stop> {
-    let wrong = found.difference(goal).map(|fact| format!("still: {fact}"));
+    let problems = found.difference(goal).map(|fact| format!("still: {fact}"));
     let missing = goal.difference(found).map(|fact| format!("not: {fact}"));
-    match Vec::from_iter(wrong.chain(missing)).join(", ") {
+    match Vec::from_iter(problems.chain(missing)).join(", ") {
         text if text.is_empty() => Ok(()),
         text => Err(Stop::Fault(text)),
     }
@@ -107,26 +111,26 @@ impl Operator {
     /// A refusal may ask for a switchover, which needs the members of the reverted `commit`.
     fn revert(
         &mut self,
-        cut: &World,
+        cut: &SimulatedCluster,
         commit: &'static Commit,
-        former: &'static Commit,
+        previous: &'static Commit,
         goal: &BTreeSet<String>,
     ) -> Result<(), Stop> {
         let world = &mut cut.clone();
-        if let Err(Stop::Refused(text)) = self.terminal.run(&mut cut.clone(), former, ROLLOUT)
-            && let Some(command) = advice(&text, world, former)
+        if let Err(Stop::Refused(text)) = self.terminal.run(&mut cut.clone(), previous, ROLLOUT)
+            && let Some(command) = advice(&text, world, previous)
             && command.starts_with("switchover ")
         {
             self.follow(world, commit, ROLLOUT)?;
             self.type_line(world, commit, command)?;
         }
-        self.converge(world, former, ROLLOUT, Event::Reverted, goal)
+        self.converge(world, previous, ROLLOUT, Event::Reverted, goal)
     }
 
     /// The manual says that an interrupted command is repeated, and that a replaced host needs a rollout.
     fn converge(
         &mut self,
-        cut: &World,
+        cut: &SimulatedCluster,
         commit: &'static Commit,
         line: &str,
         event: Event<'_>,
@@ -163,7 +167,7 @@ impl Operator {
         self.follow(world, commit, line)?;
         same(&world.facts(), goal)?;
         match line == ROLLOUT {
-            true => self.terminal.must_have_nothing_to_do(world, commit),
+            true => self.terminal.ensure_nothing_to_do(world, commit),
             false => Ok(()),
         }
     }
@@ -171,12 +175,12 @@ impl Operator {
     /// Types a line, and what its refusals advise. It never takes `--anyway`.
     pub(super) fn follow(
         &mut self,
-        world: &mut World,
+        world: &mut SimulatedCluster,
         commit: &'static Commit,
         line: &str,
     ) -> Result<(), Stop> {
         let mut line = line.to_owned();
-        for _ in 0..=MOST_COMMANDS {
+        for _ in 0..=MAX_COMMANDS {
             let refusal = match self.type_line(world, commit, &line) {
                 Err(Stop::Refused(text)) => text,
                 // It has asked for a restore and another rollout.
@@ -199,7 +203,7 @@ impl Operator {
 
     fn type_line(
         &mut self,
-        world: &mut World,
+        world: &mut SimulatedCluster,
         commit: &'static Commit,
         line: &str,
     ) -> Result<(), Stop> {
@@ -209,7 +213,7 @@ impl Operator {
 }
 
 /// The first command or flag of a refusal that would change the cluster.
-fn advice<'t>(refusal: &'t str, world: &World, commit: &Commit) -> Option<&'t str> {
+fn advice<'t>(refusal: &'t str, world: &SimulatedCluster, commit: &Commit) -> Option<&'t str> {
     let may_return = world
         .dead
         .keys()

@@ -6,10 +6,10 @@ use super::commands::{Stop, Terminal};
 use super::commit::{Settings, TEMPLATE};
 use super::explore::ROLLOUT;
 use super::regressions::{converges, interrupted};
-use super::simulated_cluster::World;
+use super::simulated_cluster::SimulatedCluster;
 
 #[track_caller]
-fn refuses(world: &mut World, goal: Settings, flags: &str, advice: &str) {
+fn refuses(world: &mut SimulatedCluster, goal: Settings, flags: &str, advice: &str) {
     let result = Terminal::new().run(world, goal.commit(), &format!("{ROLLOUT}{flags}"));
     let is_expected = |line: &str| line.contains("pg would start empty") && line.contains(advice);
     assert!(
@@ -18,9 +18,9 @@ fn refuses(world: &mut World, goal: Settings, flags: &str, advice: &str) {
     );
 }
 
-fn starts_empty(mut world: World, goal: Settings, flags: &str) {
+fn starts_empty(mut world: SimulatedCluster, goal: Settings, flags: &str) {
     let line = format!("{ROLLOUT}{flags} --start-empty");
-    Terminal::new().whole(&mut world, goal.commit(), &line);
+    Terminal::new().run_to_end(&mut world, goal.commit(), &line);
     converges(world, goal);
 }
 
@@ -87,14 +87,14 @@ fn with_application(numbers: &[u8]) -> Cluster {
 #[test]
 fn no_service_runs_between_an_empty_start_and_its_restore() {
     let two = Settings::of(with_application).on(&[1, 2]);
-    let mut lost = World::deployed(two.commit());
+    let mut lost = SimulatedCluster::deployed(two.commit());
     lost.replace("node-2");
     let start = format!("{ROLLOUT} --start-empty");
     let cuts = Terminal::new()
         .cuts(&lost, two.commit(), &start)
         .into_iter();
     for mut world in cuts.map(|(_, world)| world).chain([lost]) {
-        let is_safe = |world: &World| {
+        let is_safe = |world: &SimulatedCluster| {
             world.cluster["pg"].running.is_empty() || world.cluster["web"].running.is_empty()
         };
         assert!(is_safe(&world));
@@ -116,7 +116,7 @@ fn no_service_runs_between_an_empty_start_and_its_restore() {
 #[test]
 fn the_host_of_the_database_is_reinstalled() {
     let two = Settings::of(separate).on(&[1, 2]);
-    let mut world = World::deployed(two.commit());
+    let mut world = SimulatedCluster::deployed(two.commit());
     world.replace("node-2");
     refuses(&mut world, two, "", "it has no backups");
     starts_empty(world, two, "");
@@ -125,7 +125,7 @@ fn the_host_of_the_database_is_reinstalled() {
 #[test]
 fn the_host_of_the_database_is_replaced_at_another_address() {
     let [old, new] = [&[1, 2], &[1, 3]].map(|hosts| Settings::of(separate).on(hosts));
-    let mut world = World::deployed(old.commit());
+    let mut world = SimulatedCluster::deployed(old.commit());
     // Its disk is gone, and with it etcd's member list.
     world.replace("node-2");
     world.power_off("node-2");
@@ -136,7 +136,7 @@ fn the_host_of_the_database_is_replaced_at_another_address() {
 #[test]
 fn the_last_copy_is_on_a_host_that_is_down() {
     let four = Settings::of(separate).on(&[1, 2, 3, 4]);
-    let mut world = World::deployed(four.commit());
+    let mut world = SimulatedCluster::deployed(four.commit());
     world.replace("node-2");
     world.replace("node-3");
     world.power_off("node-4");
@@ -147,7 +147,7 @@ fn the_last_copy_is_on_a_host_that_is_down() {
 #[test]
 fn a_new_database_starts_empty_wherever_its_rollout_was_interrupted() {
     let one = Settings::of(separate).on(&[1]);
-    let (world, two) = (World::deployed(one.commit()), one.on(&[1, 2]));
+    let (world, two) = (SimulatedCluster::deployed(one.commit()), one.on(&[1, 2]));
     for (_, world) in Terminal::new().cuts(&world, two.commit(), ROLLOUT) {
         converges(world, two);
     }

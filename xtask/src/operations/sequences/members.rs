@@ -11,11 +11,11 @@ use lurus_spec::prelude::{Citus, Cluster, Consul, Etcd, HostRef, NetworkRef, Red
 use self::own_store::OwnStore;
 use super::commands::{Stop, Terminal};
 use super::commit::{LIGHT, Settings, TEMPLATE, address};
-use super::simulated_cluster::World;
+use super::simulated_cluster::SimulatedCluster;
 use super::{ROLLOUT, edit};
 use crate::backend::answer::Answer;
 use crate::changes::danger::{Consents, Danger, dangers};
-use crate::repo::sync::Before;
+use crate::repo::sync::Baseline;
 
 /// An empty cluster that knows these hosts, and their handles.
 pub(super) fn site(numbers: &[u8]) -> (Cluster, Vec<HostRef>) {
@@ -47,7 +47,7 @@ fn dangers_of(from: Settings, to: Settings) -> Vec<Danger> {
             file.executable,
         )
     });
-    let comparison = Before::committed(Vec::from_iter(files)).compared(&new.tree(), &new.scope);
+    let comparison = Baseline::committed(Vec::from_iter(files)).compared(&new.tree(), &new.scope);
     dangers(
         new,
         &new.tree(),
@@ -65,8 +65,8 @@ fn one_edit(from: Settings, to: Settings) {
 
 /// The IDs of the steps of a rollout.
 fn steps(from: Settings, to: Settings) -> Vec<String> {
-    let world = &mut World::deployed(from.commit());
-    Terminal::new().whole(world, to.commit(), ROLLOUT).0
+    let world = &mut SimulatedCluster::deployed(from.commit());
+    Terminal::new().run_to_end(world, to.commit(), ROLLOUT).0
 }
 
 pub(super) fn assert_in_order(steps: &[String], expected: &[&str]) {
@@ -141,7 +141,7 @@ fn consul_servers_leave_their_ports_to_agents() {
     one_edit(consul, consul.on(&[4, 5, 6, 1, 2, 3]));
 }
 
-fn own_store(numbers: &[u8], copies: u32) -> Cluster {
+fn custom_store(numbers: &[u8], copies: u32) -> Cluster {
     let (mut cluster, hosts) = site(numbers);
     cluster.add(OwnStore::new("store").on(hosts).copies(copies));
     cluster
@@ -149,7 +149,7 @@ fn own_store(numbers: &[u8], copies: u32) -> Cluster {
 
 #[test]
 fn the_next_member_of_a_users_store_stops_once_the_last_has_caught_up() {
-    let store = Settings::of(|numbers| own_store(numbers, 2));
+    let store = Settings::of(|numbers| custom_store(numbers, 2));
     one_edit(store, store.on(&[4, 5, 3]));
     let expected = [
         "caught-up/store-2",
@@ -169,7 +169,7 @@ fn the_next_member_of_a_users_store_stops_once_the_last_has_caught_up() {
 
 #[test]
 fn a_users_store_grows_and_shrinks() {
-    let three = Settings::of(|numbers| own_store(numbers, 2));
+    let three = Settings::of(|numbers| custom_store(numbers, 2));
     let four = three.on(&[1, 2, 3, 4]);
     one_edit(three, four);
     one_edit(four, three);
@@ -187,7 +187,7 @@ fn a_users_store_grows_and_shrinks() {
 
 #[test]
 fn the_only_copy_does_not_move() {
-    let store = Settings::of(|numbers| own_store(numbers, 1));
+    let store = Settings::of(|numbers| custom_store(numbers, 1));
     let moved = store.on(&[4, 2, 3]);
     assert!(!dangers_of(store, moved).is_empty());
     let [old, new] = [store, moved].map(|one| &one.commit().description.compiled[0]);
@@ -197,7 +197,7 @@ fn the_only_copy_does_not_move() {
         "{notes:?}"
     );
     let result = Terminal::new().run(
-        &mut World::deployed(store.commit()),
+        &mut SimulatedCluster::deployed(store.commit()),
         moved.commit(),
         ROLLOUT,
     );
@@ -210,7 +210,7 @@ fn the_only_copy_does_not_move() {
 #[test]
 fn no_member_starts_empty_beside_a_survivor_without_a_quorum() {
     let commit = LIGHT.commit();
-    let mut world = World::deployed(commit);
+    let mut world = SimulatedCluster::deployed(commit);
     world.replace("node-1");
     world.replace("node-2");
     let mut observed = world.observe(commit, &[]);
@@ -275,14 +275,20 @@ fn minimal_becomes_recommended() {
     );
     let dangers = dangers_of(minimal, recommended);
     assert!(dangers.is_empty(), "{dangers:#?}");
-    let (mut world, recommended) = (World::deployed(minimal.commit()), recommended.commit());
+    let (mut world, recommended) = (
+        SimulatedCluster::deployed(minimal.commit()),
+        recommended.commit(),
+    );
     world.describe(recommended);
-    let (_, mut outages) = Terminal::new().whole(&mut world, recommended, ROLLOUT);
-    let (found, goal) = (world.facts(), World::deployed(recommended).facts());
-    let wrong = Vec::from_iter(found.symmetric_difference(&goal));
+    let (_, mut outages) = Terminal::new().run_to_end(&mut world, recommended, ROLLOUT);
+    let (found, goal) = (
+        world.facts(),
+        SimulatedCluster::deployed(recommended).facts(),
+    );
+    let problems = Vec::from_iter(found.symmetric_difference(&goal));
     outages.retain(|group| world.cluster[group].described.len() > 1);
     assert!(
-        wrong.is_empty() && outages.is_empty(),
-        "{wrong:#?} {outages:?}"
+        problems.is_empty() && outages.is_empty(),
+        "{problems:#?} {outages:?}"
     );
 }

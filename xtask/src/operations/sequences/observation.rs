@@ -3,19 +3,19 @@
 use std::collections::BTreeSet;
 
 use lurus_spec::plan::Kind;
-use lurus_spec::plan::member_list::Listed;
+use lurus_spec::plan::member_list::ListedMember;
 use lurus_spec::settings::NAME;
 use lurus_spec::targets::compose::ObservedContainer;
 
 use super::commit::{Commit, address};
-use super::simulated_cluster::{Host, World};
+use super::simulated_cluster::{Host, SimulatedCluster};
 use crate::backend::answer::Answer;
 use crate::observe::facts::HostFacts;
 use crate::observe::former_hosts;
 use crate::observe::hosts::Observed;
 use crate::step::Instance;
 
-impl World {
+impl SimulatedCluster {
     pub(super) fn observe(&self, commit: &Commit, without: &[String]) -> Observed {
         let mut observed = Observed {
             drained: self.drained.clone(),
@@ -24,14 +24,14 @@ impl World {
         for host in commit.hosts.keys().filter(|host| !without.contains(host)) {
             match self.ask(host) {
                 Ok(facts) => drop(observed.hosts.insert(host.clone(), facts)),
-                Err(why) => drop(observed.silent.insert(host.clone(), why)),
+                Err(why) => drop(observed.unreachable.insert(host.clone(), why)),
             }
         }
         let (plan, record) = (commit.plan(), &commit.description.compiled[0].record);
         let named = self.named_by_operator(&observed);
         let settings = observed.settings().into_iter().chain(&named);
-        observed.former = former_hosts::find(plan, record, &observed.hosts, settings);
-        for host in &mut observed.former {
+        observed.former_hosts = former_hosts::find(plan, record, &observed.hosts, settings);
+        for host in &mut observed.former_hosts {
             host.facts = self.ask(host.name());
         }
         for (name, group) in &self.cluster {
@@ -54,7 +54,7 @@ impl World {
         }
         let answers = self.hosts.keys().filter_map(|host| self.ask(host).ok());
         let mut all = answers.map(|facts| facts.settings);
-        all.find(|own| !own.is_empty()).unwrap_or_default()
+        all.find(|item| !item.is_empty()).unwrap_or_default()
     }
 
     fn ask(&self, name: &str) -> Result<HostFacts, String> {
@@ -65,14 +65,14 @@ impl World {
         let host = self.hosts.get(name).unwrap_or(&empty);
         let mut facts = HostFacts {
             machine: "x86_64".to_owned(),
-            has_engine: true,
+            has_docker: true,
             addresses: self
                 .addresses
                 .get(name)
                 .map_or_else(|| vec![address(name)], Vec::clone),
             marks: host.marks.iter().map(ToString::to_string).collect(),
             renewed: host.renewed.clone(),
-            remembered: host.former_settings.clone(),
+            interrupted_settings: host.former_settings.clone(),
             volumes: host.volumes.clone(),
             booted_since_mark: host.booted_since_mark,
             ..HostFacts::default()
@@ -124,7 +124,7 @@ fn add_files(facts: &mut HostFacts, name: &str, host: &Host) {
     let folder = |commit: Option<&'static Commit>| Some(&commit?.hosts[name]);
     if let Some(next) = folder(host.next) {
         facts.marks.insert("next".to_owned());
-        facts.remembered.insert(next.files[NAME].clone());
+        facts.interrupted_settings.insert(next.files[NAME].clone());
     }
     let Some(home) = folder(host.home) else {
         return;
@@ -142,8 +142,8 @@ fn add_files(facts: &mut HostFacts, name: &str, host: &Host) {
 }
 
 /// The effect on an entry whose host is silent names that host by the entry's ID.
-fn listed(world: &World, voter: &Instance) -> Listed {
-    Listed {
+fn listed(world: &SimulatedCluster, voter: &Instance) -> ListedMember {
+    ListedMember {
         id: voter.host.clone(),
         name: voter.member.clone(),
         addresses: world.addresses[&voter.host].clone(),

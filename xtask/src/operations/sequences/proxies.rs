@@ -7,11 +7,11 @@ use super::commit::{Commit, Settings, TEMPLATE};
 use super::explore::ROLLOUT;
 use super::members::assert_in_order;
 use super::regressions::interrupted;
-use super::simulated_cluster::World;
-use crate::fixture::template::placed_cluster;
-use crate::step::{Action, Does, Instance};
+use super::simulated_cluster::SimulatedCluster;
+use crate::fixture::template::cluster_on_hosts;
+use crate::step::{Action, EffectKind, Instance};
 
-impl World {
+impl SimulatedCluster {
     pub(super) fn reload(&mut self, commit: &Commit, component: &str) {
         for (workload, member) in commit.plan().members() {
             if workload.component.as_str() == component
@@ -24,13 +24,13 @@ impl World {
         }
     }
 
-    pub(super) fn must_be_proxied(&self, commit: &Commit, action: &Action) -> Result<(), String> {
+    pub(super) fn ensure_proxied(&self, commit: &Commit, action: &Action) -> Result<(), String> {
         let (Some(pg), Some(proxies)) = (self.cluster.get("pg"), self.cluster.get("haproxy"))
         else {
             return Ok(());
         };
         let mut effects = action.effects();
-        effects.retain(|one| matches!(one.does, Does::SwitchOver | Does::Stop));
+        effects.retain(|one| matches!(one.kind, EffectKind::SwitchOver | EffectKind::Stop));
         let Some(old) = effects.iter().find(|one| pg.primaries.contains(&one.to)) else {
             return Ok(());
         };
@@ -64,7 +64,7 @@ fn with_members_on(numbers: &[u8]) -> Cluster {
         ("node-3", 13),
         ("node-4", 14),
     ];
-    let mut cluster = placed_cluster(&hosts, 1);
+    let mut cluster = cluster_on_hosts(&hosts, 1);
     for component in &mut cluster.components {
         let component: &mut dyn std::any::Any = component.as_mut();
         if let Some(pg) = component.downcast_mut::<Patroni>() {
@@ -78,17 +78,17 @@ fn with_members_on(numbers: &[u8]) -> Cluster {
     cluster.without_failover()
 }
 
-fn steps(world: &mut World, goal: Settings) -> Vec<String> {
-    Terminal::new().whole(world, goal.commit(), ROLLOUT).0
+fn steps(world: &mut SimulatedCluster, goal: Settings) -> Vec<String> {
+    Terminal::new().run_to_end(world, goal.commit(), ROLLOUT).0
 }
 
-fn runs_a_fourth_member(world: &World) -> bool {
+fn runs_a_fourth_member(world: &SimulatedCluster) -> bool {
     world.cluster["pg"]
         .running
         .contains(&Instance::new("pg-4", "node-4"))
 }
 
-fn has_forgotten_a_member(world: &World) -> bool {
+fn has_forgotten_a_member(world: &SimulatedCluster) -> bool {
     world.hosts["node-1"].loaded["haproxy-1"] == TEMPLATE.commit()
 }
 
@@ -102,7 +102,7 @@ fn a_shrinking_is_reverted_after_the_proxies_have_reloaded() {
 
     // Now only the files of the earlier attempt lack that member.
     let mut states = cuts.into_iter().map(|(_, world)| world);
-    let is_reverted = |world: &World| {
+    let is_reverted = |world: &SimulatedCluster| {
         let homes = ["node-1", "node-2", "node-3"].map(|host| world.hosts[host].home);
         homes == [Some(large.commit()); 3]
     };
@@ -137,7 +137,7 @@ fn a_replica_stops_first_on_a_host_that_serves_to_the_end() {
 fn the_member_that_remains_alone_has_to_be_the_primary() {
     let of_its_own = Settings::of(with_members_on);
     for three in [TEMPLATE, of_its_own] {
-        let (mut world, one) = (World::deployed(three.commit()), three.on(&[1]));
+        let (mut world, one) = (SimulatedCluster::deployed(three.commit()), three.on(&[1]));
         let mut terminal = Terminal::new();
         let away = "switchover shop pg --to pg-2";
         terminal.run(&mut world, three.commit(), away).unwrap();
@@ -171,7 +171,7 @@ fn a_proxy_that_restarts_learns_of_a_new_member_before_it_starts() {
         }
         cluster
     });
-    let mut world = World::deployed(three.commit());
+    let mut world = SimulatedCluster::deployed(three.commit());
     let steps = steps(&mut world, three.on(&[1, 2, 3, 4]));
     assert_in_order(&steps, &["reload/haproxy", "restart/pg-4, pg-exporter-4"]);
     assert!(steps.iter().any(|id| id.starts_with("restart/haproxy")));

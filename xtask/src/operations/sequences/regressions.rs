@@ -4,27 +4,31 @@ use super::commands::Terminal;
 use super::commit::{LIGHT, Settings, TEMPLATE};
 use super::explore::{Operator, ROLLOUT, same};
 use super::members::assert_in_order;
-use super::simulated_cluster::World;
+use super::simulated_cluster::SimulatedCluster;
 use crate::step::Instance;
 
-pub(super) fn converges(mut world: World, goal: Settings) {
+pub(super) fn converges(mut world: SimulatedCluster, goal: Settings) {
     let commit = goal.commit();
     Operator::new().follow(&mut world, commit, ROLLOUT).unwrap();
-    same(&world.facts(), &World::deployed(commit).facts()).unwrap();
+    same(&world.facts(), &SimulatedCluster::deployed(commit).facts()).unwrap();
 }
 
 /// The first state of a rollout in which something has happened.
 pub(super) fn interrupted(
     from: Settings,
     to: Settings,
-    has_happened: impl Fn(&World) -> bool,
-) -> World {
-    let cuts = Terminal::new().cuts(&World::deployed(from.commit()), to.commit(), ROLLOUT);
+    has_happened: impl Fn(&SimulatedCluster) -> bool,
+) -> SimulatedCluster {
+    let cuts = Terminal::new().cuts(
+        &SimulatedCluster::deployed(from.commit()),
+        to.commit(),
+        ROLLOUT,
+    );
     let mut states = cuts.into_iter().map(|(_, world)| world);
     states.find(has_happened).unwrap()
 }
 
-fn runs_nats(world: &World, member: &str, host: &str) -> bool {
+fn runs_nats(world: &SimulatedCluster, member: &str, host: &str) -> bool {
     let running = &world.cluster["nats"].running;
     running.contains(&Instance::new(member, host))
 }
@@ -32,7 +36,10 @@ fn runs_nats(world: &World, member: &str, host: &str) -> bool {
 #[test]
 fn a_host_is_lost_during_the_maintenance_of_another() {
     let commit = TEMPLATE.commit();
-    let (mut world, line) = (World::deployed(commit), "maintenance shop node-1");
+    let (mut world, line) = (
+        SimulatedCluster::deployed(commit),
+        "maintenance shop node-1",
+    );
     Terminal::new().run(&mut world, commit, line).unwrap();
     world.replace("node-2");
     converges(world, TEMPLATE);
@@ -40,14 +47,14 @@ fn a_host_is_lost_during_the_maintenance_of_another() {
 
 #[test]
 fn a_host_is_lost_before_another_moves() {
-    let mut world = World::deployed(LIGHT.commit());
+    let mut world = SimulatedCluster::deployed(LIGHT.commit());
     world.replace("node-2");
     converges(world, LIGHT.on(&[4, 2, 3]));
 }
 
 #[test]
 fn a_resumed_rollout_runs_a_task_that_has_changed() {
-    let is_installed = |world: &World| world.hosts["node-1"].before.is_some();
+    let is_installed = |world: &SimulatedCluster| world.hosts["node-1"].before.is_some();
     converges(
         interrupted(LIGHT.on(&[1, 2, 3, 4, 5]), LIGHT, is_installed),
         LIGHT,
@@ -68,7 +75,7 @@ fn a_host_is_lost_after_an_agent_has_taken_the_ports_of_a_server() {
 
 #[test]
 fn a_move_is_reverted_in_its_second_pass() {
-    let has_moved = |world: &World| runs_nats(world, "nats-2", "node-5");
+    let has_moved = |world: &SimulatedCluster| runs_nats(world, "nats-2", "node-5");
     converges(
         interrupted(LIGHT, LIGHT.with_store_hosts(), has_moved),
         LIGHT,
@@ -77,16 +84,16 @@ fn a_move_is_reverted_in_its_second_pass() {
 
 #[test]
 fn another_move_waits_for_the_member_of_an_interrupted_one() {
-    let has_moved = |world: &World| runs_nats(world, "nats-1", "node-4");
+    let has_moved = |world: &SimulatedCluster| runs_nats(world, "nats-1", "node-4");
     let mut world = interrupted(LIGHT, LIGHT.on(&[4, 2, 3]), has_moved);
-    let (steps, _) = Terminal::new().whole(&mut world, LIGHT.on(&[4, 5, 3]).commit(), ROLLOUT);
+    let (steps, _) = Terminal::new().run_to_end(&mut world, LIGHT.on(&[4, 5, 3]).commit(), ROLLOUT);
     assert_in_order(&steps, &["caught-up/nats-1", "hand-over/nats-2"]);
 }
 
 #[test]
 fn a_host_that_waits_for_its_pass_is_lost_while_etcd_has_two_members() {
     let moved = TEMPLATE.on(&[4, 5, 3]);
-    let has_left = |world: &World| world.cluster["etcd"].voters.len() == 2;
+    let has_left = |world: &SimulatedCluster| world.cluster["etcd"].voters.len() == 2;
     let mut world = interrupted(TEMPLATE, moved, has_left);
     world.power_off("node-2");
     converges(world, moved);

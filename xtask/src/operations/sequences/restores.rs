@@ -4,21 +4,21 @@
 
 use std::collections::BTreeSet;
 
-use lurus_spec::plan::automation::{AutomatedStep, Automation, Effect, Pick, Values};
+use lurus_spec::plan::automation::{AutomatedStep, Automation, Effect, MemberSelector, Values};
 
 use super::commands::Stop;
 use super::commit::{Commit, Settings};
 use super::explore::{Operator, ROLLOUT, same, sample};
-use super::simulated_cluster::World;
+use super::simulated_cluster::SimulatedCluster;
 use crate::observe::journal::{Journal, Journals};
-use crate::planner::procedure::{Procedure, Seen};
+use crate::planner::procedure::{Procedure, StepObservation};
 use crate::safety::replay;
 use crate::step::Instance;
 use crate::system::target::On;
 
 #[derive(Clone, Default)]
 struct State {
-    world: World,
+    cluster: SimulatedCluster,
     unfinished: Option<Journal>,
     /// The member of PostgreSQL whose data was overwritten last.
     restored: Option<Instance>,
@@ -32,7 +32,7 @@ struct Restore {
 
 pub(super) fn explore(settings: Settings) {
     let commit = settings.commit();
-    let deployed = World::deployed(commit);
+    let deployed = SimulatedCluster::deployed(commit);
     let mut cuts = Vec::new();
     for (_, automation) in commit.plan().automations() {
         if automation.verb.starts_with("restore") {
@@ -47,7 +47,7 @@ pub(super) fn explore(settings: Settings) {
     for (restore, cut) in &cuts {
         let mut state = cut.clone();
         restore.run(&mut state, &[]).unwrap();
-        same(&state.world.facts(), &deployed.facts()).unwrap();
+        same(&state.cluster.facts(), &deployed.facts()).unwrap();
         for host in commit.hosts.keys() {
             for is_lost in [false, true] {
                 let case = Case {
@@ -81,7 +81,7 @@ pub(super) fn explore(settings: Settings) {
 #[derive(Clone, Copy)]
 struct Case<'a> {
     restore: Restore,
-    deployed: &'a World,
+    deployed: &'a SimulatedCluster,
     cut: &'a State,
     host: &'a String,
     is_lost: bool,
@@ -91,13 +91,13 @@ impl Case<'_> {
     /// Follows what the refusal prints. Without an operator, it returns `false` where a rollout is due.
     fn converge(&self, mut operator: Option<&mut Operator>) -> Result<bool, Stop> {
         let (restore, host, state) = (self.restore, self.host, &mut self.cut.clone());
-        let mut roll_out = |world: &mut World| match &mut operator {
+        let mut roll_out = |world: &mut SimulatedCluster| match &mut operator {
             Some(operator) => operator
                 .follow(world, restore.commit, ROLLOUT)
                 .map(|()| true),
             None => Ok(false),
         };
-        state.world.power_off(host);
+        state.cluster.power_off(host);
         let advice = match restore.run(state, &[]) {
             Err(Stop::Refused(text)) if text.contains(&format!("`--without {host}`")) => restore
                 .run(state, std::slice::from_ref(host))
@@ -117,23 +117,23 @@ impl Case<'_> {
             if let Some(hold) = journals.unfinished.or(journals.abandoned.pop()) {
                 return Err(Stop::Refused(hold.summary()));
             }
-            state.world.replace(host);
+            state.cluster.replace(host);
             if advises("on empty hosts") {
                 *state = restore.first_state(self.deployed);
-            } else if !roll_out(&mut state.world)? {
+            } else if !roll_out(&mut state.cluster)? {
                 return Ok(false);
             }
         } else {
-            state.world.power_on(host);
+            state.cluster.power_on(host);
         }
         if advice.is_some() && !(self.is_lost && advises("the data is restored")) {
             restore.run(state, &[])?;
         }
         let goal = self.deployed.facts();
-        if state.world.facts() != goal && !roll_out(&mut state.world)? {
+        if state.cluster.facts() != goal && !roll_out(&mut state.cluster)? {
             return Ok(false);
         }
-        same(&state.world.facts(), &goal).map(|()| true)
+        same(&state.cluster.facts(), &goal).map(|()| true)
     }
 
     fn fault(&self, stop: Stop) -> String {
@@ -146,23 +146,23 @@ impl Case<'_> {
 
 impl Restore {
     /// The hosts of a site have their files from the beginning, and nothing runs there.
-    fn first_state(self, deployed: &World) -> State {
-        let mut world = deployed.clone();
+    fn first_state(self, deployed: &SimulatedCluster) -> State {
+        let mut cluster = deployed.clone();
         if self.automation.verb == "restore-site" {
-            world
+            cluster
                 .cluster
                 .values_mut()
                 .for_each(|group| group.running.clear());
-            world.settle();
+            cluster.settle();
         }
         State {
-            world,
+            cluster,
             ..State::default()
         }
     }
 
     fn journals(self, state: &State) -> Journals {
-        let dead = &state.world.dead;
+        let dead = &state.cluster.dead;
         let up = self
             .commit
             .hosts
@@ -199,7 +199,7 @@ impl Restore {
         let journals = self.journals(state);
         let procedure = self.procedure(&journals, without);
         let mut journal = procedure.start(Values::new(), String::new())?.journal;
-        let running = running(&state.world);
+        let running = running(&state.cluster);
         if procedure.sets_up_hosts() && journals.unfinished.is_none() && !running.is_empty() {
             return Err(Stop::Refused("the hosts are not empty".to_owned()));
         }
@@ -211,13 +211,13 @@ impl Restore {
             }
             let Some(step) = phase.step else { continue };
             cuts.extend(state.unfinished.is_some().then(|| state.clone()));
-            let before = state.world.cluster.clone();
+            let before = state.cluster.cluster.clone();
             let outages = self.replay(&procedure, step, &journal.values, state);
             let outages = outages.map_err(|why| Stop::Fault(format!("at {}, {why}", step.id)))?;
             if !outages.is_subset(phase.plan.outages()) && !procedure.sets_up_hosts() {
                 return Err(Stop::Fault(format!("{outages:?} stop unannounced")));
             }
-            cuts.extend((state.world.cluster != before).then(|| state.clone()));
+            cuts.extend((state.cluster.cluster != before).then(|| state.clone()));
         }
         Ok(cuts)
     }
@@ -230,23 +230,27 @@ impl Restore {
         values: &Values,
         state: &mut State,
     ) -> Result<BTreeSet<String>, String> {
-        let world = &mut state.world;
-        let mut seen = Seen {
+        let world = &mut state.cluster;
+        let mut seen = StepObservation {
             running: running(world),
-            ..Seen::default()
+            ..StepObservation::default()
         };
         for (pick, group, named) in procedure.picks(step, values)? {
             let primaries = || &world.cluster[group.name.as_str()].primaries;
             let found = match pick {
-                Pick::Named => Some(named),
-                Pick::Stopped => (!world.runs(group, &Instance::of(named))).then_some(named),
-                Pick::At | Pick::Running => {
+                MemberSelector::Named => Some(named),
+                MemberSelector::Stopped => {
+                    (!world.runs(group, &Instance::of(named))).then_some(named)
+                }
+                MemberSelector::At | MemberSelector::Running => {
                     world.runs(group, &Instance::of(named)).then_some(named)
                 }
-                Pick::Primary | Pick::Any | Pick::Past => group
-                    .members
-                    .iter()
-                    .find(|one| primaries().contains(&Instance::of(one))),
+                MemberSelector::Primary | MemberSelector::Any | MemberSelector::RecoveryServer => {
+                    group
+                        .members
+                        .iter()
+                        .find(|one| primaries().contains(&Instance::of(one)))
+                }
             };
             seen.picked.push((pick, named, found));
         }
@@ -285,13 +289,13 @@ impl Restore {
             replay(&mut world.cluster, &[], plan.stages());
             world.settle();
         } else if step.effect == Effect::Deploy {
-            *world = World::deployed(self.commit);
+            *world = SimulatedCluster::deployed(self.commit);
         }
         Ok(outages)
     }
 }
 
-fn running(world: &World) -> BTreeSet<String> {
+fn running(world: &SimulatedCluster) -> BTreeSet<String> {
     let instances = world.cluster.values().flat_map(|group| &group.running);
     instances.map(|one| one.member.clone()).collect()
 }

@@ -9,24 +9,24 @@ use lurus_spec::targets::holders;
 use lurus_spec::targets::hosts::Hosts;
 
 use super::commit::Commit;
-use super::simulated_cluster::World;
-use crate::planner::rotation::certificates::{Certificates, Phase, Stored, Work};
+use super::simulated_cluster::SimulatedCluster;
+use crate::planner::rotation::certificates::{Certificates, Phase, StoredState, Work};
 use crate::planner::rotation::passwords::Passwords;
 use crate::planner::rotation::{Change, Planner};
 use crate::safety::CheckedPlan;
 use crate::safety::Waivers;
 use crate::safety::rotation::Situation;
 use crate::secrets::declared::obstacle;
-use crate::step::{Action, Does, Stage};
+use crate::step::{Action, EffectKind, Stage};
 use crate::system::outcome::Failure;
 use crate::system::target::On;
 
 #[derive(Clone)]
 struct State {
-    world: World,
+    cluster: SimulatedCluster,
     /// What the store says.
     changes: Vec<Change<'static>>,
-    stored: Stored,
+    stored: StoredState,
     /// Each member with the secrets that its container has, and the phases whose files it has read.
     has: BTreeSet<(String, String)>,
 }
@@ -36,9 +36,9 @@ impl State {
     fn key(&self) -> String {
         let changes = self.changes.iter();
         let changes = Vec::from_iter(
-            changes.map(|one| (&one.name, one.has_begun, one.is_copied, &one.finished)),
+            changes.map(|one| (&one.name, one.is_resumed, one.is_distributed, &one.finished)),
         );
-        let groups = self.world.cluster.values();
+        let groups = self.cluster.cluster.values();
         let groups = Vec::from_iter(groups.map(|group| (&group.running, &group.primaries)));
         format!("{changes:?} {:?} {groups:?}", self.stored.progress)
     }
@@ -66,11 +66,11 @@ pub(super) fn explore(commit: &'static Commit, tls: Option<Phase>) {
         .filter(rotates)
         .filter(|_| tls.is_none());
     let start = State {
-        world: World::deployed(commit),
+        cluster: SimulatedCluster::deployed(commit),
         changes: secrets
             .map(|secret| Change::new(plan, On::Hosts, secret))
             .collect(),
-        stored: Stored::default(),
+        stored: StoredState::default(),
         has: BTreeSet::new(),
     };
     let mut run = Run {
@@ -91,7 +91,7 @@ pub(super) fn explore(commit: &'static Commit, tls: Option<Phase>) {
         for dead in [None].into_iter().chain(commit.hosts.keys().map(Some)) {
             run.state = cut.clone();
             if let Some(host) = dead {
-                run.state.world.power_off(host);
+                run.state.cluster.power_off(host);
             }
             if tried.insert(run.state.key())
                 && (runs_all || tried.len().is_multiple_of(3))
@@ -145,7 +145,7 @@ impl Run {
         let mut seen = Situation::of(
             plan,
             On::Hosts,
-            &self.state.world.observe(self.commit, without),
+            &self.state.cluster.observe(self.commit, without),
             without,
         );
         seen.leaders = self.leaders();
@@ -153,13 +153,13 @@ impl Run {
             None => self.passwords(seen.clone(), anyway),
             Some(first) => self.certificates(seen.clone(), first, anyway),
         };
-        ended.map_err(|failure| seen.with_way_around(plan, failure))
+        ended.map_err(|failure| seen.with_workaround(plan, failure))
     }
 
     fn leaders(&self) -> BTreeSet<String> {
         let primaries = self
             .state
-            .world
+            .cluster
             .cluster
             .values()
             .flat_map(|group| &group.primaries);
@@ -173,20 +173,20 @@ impl Run {
             plan,
             On::Hosts,
             seen,
-            passwords.has_begun(),
+            passwords.is_resumed(),
             Waivers::of(anyway),
         );
         self.state.changes.clone_from(&passwords.changes);
         for change in &mut self.state.changes {
-            change.has_begun = true;
+            change.is_resumed = true;
         }
         let mut ended = Vec::new();
         for round in &passwords.rounds {
-            planner.seen.leaders = self.leaders();
+            planner.observed.leaders = self.leaders();
             let (checked, names) = (passwords.plan(round, &mut planner)?, passwords.names(round));
             let is_meant = |change: &&mut Change<'_>| names.contains(&change.name.as_str());
             for change in self.state.changes.iter_mut().filter(is_meant) {
-                change.is_copied |= round.needs_copies();
+                change.is_distributed |= round.needs_copies();
             }
             self.replay(&checked, &names, |state, stage| {
                 for change in state.changes.iter_mut().filter(is_meant) {
@@ -199,14 +199,16 @@ impl Run {
             })?;
             ended.extend(
                 round
-                    .ends
+                    .completed
                     .iter()
                     .map(|place| passwords.changes[*place].name.clone()),
             );
             self.state
                 .changes
                 .retain(|change| !ended.contains(&change.name));
-            if planner.has_begun && !round.ends.is_empty() && !self.visited.insert(self.state.key())
+            if planner.is_resumed
+                && !round.completed.is_empty()
+                && !self.visited.insert(self.state.key())
             {
                 break;
             }
@@ -236,7 +238,7 @@ impl Run {
                     progress.take_if(|(begun, _)| *begun != phase);
                     progress.get_or_insert((phase, BTreeSet::new()));
                 }
-                planner.seen.leaders = self.leaders();
+                planner.observed.leaders = self.leaders();
                 let checked = certificates.plan(round, &mut planner)?;
                 self.replay(&checked, &[phase.title()], |state, stage| {
                     if let Some((_, done)) = &mut state.stored.progress {
@@ -245,7 +247,7 @@ impl Run {
                 })?;
             }
             ended.push(phase.title().to_owned());
-            if planner.has_begun && !self.visited.insert(self.state.key()) {
+            if planner.is_resumed && !self.visited.insert(self.state.key()) {
                 break;
             }
         }
@@ -266,14 +268,14 @@ impl Run {
                 let has_line = |part: &str| step.lines.iter().any(|line| line.contains(part));
                 if self
                     .state
-                    .world
+                    .cluster
                     .dead
                     .keys()
                     .any(|host| has_line(&format!("ssh {host} ")))
                 {
                     return Err(fault("it needs the dead host"));
                 }
-                match self.state.world.apply(self.commit, step) {
+                match self.state.cluster.apply(self.commit, step) {
                     Err(_)
                         if effects
                             .iter()
@@ -309,9 +311,13 @@ impl Run {
         let Some(cuts) = &mut self.cuts else { return };
         let title = stage.steps[0].action.title();
         cuts.push((title.clone(), self.state.clone()));
-        for effect in stage.effects().iter().filter(|one| one.does == Does::Stop) {
+        for effect in stage
+            .effects()
+            .iter()
+            .filter(|one| one.kind == EffectKind::Stop)
+        {
             let mut state = self.state.clone();
-            let group = state.world.group(&effect.group);
+            let group = state.cluster.group(&effect.group);
             for set in [&mut group.running, &mut group.ready, &mut group.primaries] {
                 set.remove(&effect.to);
             }

@@ -9,10 +9,10 @@ use super::commit::Commit;
 use crate::observe::facts::group_of;
 use crate::observe::member_lists;
 use crate::safety::{Cluster, Group, Harm, replay};
-use crate::step::{Action, Does, Effect, Instance, Purpose, Reason, Stage, Step};
+use crate::step::{Action, Effect, EffectKind, Instance, Purpose, Reason, Stage, Step};
 
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(super) struct World {
+pub(super) struct SimulatedCluster {
     /// It has all groups but tasks, and one primary for each shard.
     pub(super) cluster: Cluster,
     pub(super) hosts: BTreeMap<String, Host>,
@@ -22,7 +22,7 @@ pub(super) struct World {
     /// Those of each host that was ever described.
     pub(super) addresses: BTreeMap<String, Vec<String>>,
     /// The groups that have primaries.
-    led: BTreeSet<String>,
+    groups_with_primary: BTreeSet<String>,
 }
 
 /// Its folders and marks are named as in `rollout.sh`.
@@ -46,7 +46,7 @@ pub(super) struct Host {
     pub(super) guard: Option<String>,
 }
 
-impl World {
+impl SimulatedCluster {
     pub(super) fn deployed(commit: &'static Commit) -> Self {
         let mut world = Self::default();
         world.describe(commit);
@@ -82,7 +82,7 @@ impl World {
                 ..Group::described(commit.plan(), workload)
             };
             if workload.leads.is_some() {
-                self.led.insert(workload.name.to_string());
+                self.groups_with_primary.insert(workload.name.to_string());
             }
         }
     }
@@ -134,7 +134,7 @@ impl World {
             group
                 .ready
                 .retain(|one| !self.drained.contains(&one.member));
-            if !self.led.contains(name) {
+            if !self.groups_with_primary.contains(name) {
                 continue;
             }
             let possible = std::mem::take(&mut group.primaries);
@@ -156,8 +156,8 @@ impl World {
 
     /// Fails if the step cannot succeed, or does harm that the plan's own observation has hidden from the checker.
     pub(super) fn apply(&mut self, commit: &'static Commit, step: &Step) -> Result<(), String> {
-        self.must_be_possible(commit, &step.action)?;
-        self.must_be_proxied(commit, &step.action)?;
+        self.ensure_possible(commit, &step.action)?;
+        self.ensure_proxied(commit, &step.action)?;
         // The first step that needs a host's files installs them, whatever its action is.
         for (name, host) in self
             .hosts
@@ -173,7 +173,7 @@ impl World {
             }
         }
         let effects = step.action.effects();
-        let stage = Stage::alone(step.action.clone(), Vec::new());
+        let stage = Stage::single_step(step.action.clone(), Vec::new());
         let mut violations = replay(&mut self.cluster, &[], &[stage]).into_iter();
         if let Some(found) = violations.find(|one| one.harm != Harm::UnavoidableOutage) {
             return Err(found.text);
@@ -204,10 +204,13 @@ impl World {
         }
     }
 
-    fn must_be_possible(&self, commit: &Commit, action: &Action) -> Result<(), String> {
-        for Effect { to, does, .. } in action.effects() {
+    fn ensure_possible(&self, commit: &Commit, action: &Action) -> Result<(), String> {
+        for Effect { to, kind, .. } in action.effects() {
             if self.dead.contains_key(&to.host)
-                && !matches!(does, Does::Leave | Does::Forget | Does::Drain)
+                && !matches!(
+                    kind,
+                    EffectKind::Leave | EffectKind::Forget | EffectKind::Drain
+                )
             {
                 return Err(format!("{} is dead", to.host));
             }
@@ -237,7 +240,7 @@ impl World {
         &mut self,
         commit: &Commit,
         action: &Action,
-        Effect { to, does, .. }: &Effect,
+        Effect { to, kind, .. }: &Effect,
     ) -> Result<(), String> {
         let keeps_container = matches!(
             action,
@@ -247,11 +250,11 @@ impl World {
                 | Action::StopHost(..)
                 | Action::PutBack(..)
         );
-        match does {
-            Does::Stop if !keeps_container => {
+        match kind {
+            EffectKind::Stop if !keeps_container => {
                 self.host(&to.host).containers.remove(&to.member);
             }
-            Does::Start => {
+            EffectKind::Start => {
                 self.drained.remove(&to.member);
                 let host = self.host(&to.host);
                 if matches!(action, Action::Restart(_, Reason::Forced, _)) {
@@ -264,14 +267,14 @@ impl World {
                     return Err(format!("{to} has no container"));
                 }
             }
-            Does::CopyFrom(_) => self.fill_volumes(commit, to),
-            Does::Drain => drop(self.drained.insert(to.member.clone())),
-            Does::Stop
-            | Does::SwitchOver
-            | Does::Join
-            | Does::Leave
-            | Does::Forget
-            | Does::Abandon => {}
+            EffectKind::CopyFrom(_) => self.fill_volumes(commit, to),
+            EffectKind::Drain => drop(self.drained.insert(to.member.clone())),
+            EffectKind::Stop
+            | EffectKind::SwitchOver
+            | EffectKind::Join
+            | EffectKind::Leave
+            | EffectKind::Forget
+            | EffectKind::Abandon => {}
         }
         Ok(())
     }

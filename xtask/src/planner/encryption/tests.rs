@@ -92,11 +92,11 @@ fn only_the_pass_that_closes_ports_asks_and_only_etcd_is_told_together() {
     };
     let (accepted, required) = (plan(Accepted), plan(Required));
     let passes = from(&required, "pg-1 offered\netcd-1 offered", &[]);
-    assert!(found(passes[0].questions(&Hosts, &accepted)).is_empty());
+    assert!(found(passes[0].precheck(&Hosts, &accepted)).is_empty());
     let together = ["prepare-encryption/etcd/accepted"];
     assert_eq!(found(passes[0].orders(&Hosts, &accepted)), together);
     let asked = ["no-plaintext/pg"];
-    assert_eq!(found(passes[1].questions(&Hosts, &required)), asked);
+    assert_eq!(found(passes[1].precheck(&Hosts, &required)), asked);
 }
 
 /// Whether a line of the functions succeeds, and what it prints. The second try comes too late.

@@ -33,7 +33,7 @@ pub(crate) fn stages(
         let (mut builds, mut brought) = (BTreeMap::new(), Vec::new());
         for (host, facts) in hosts {
             let mut lines = Vec::new();
-            for (image, (group, note)) in lacking(plan, groups, (host, facts), saved) {
+            for (image, (group, note)) in missing_images(plan, groups, (host, facts), saved) {
                 let import = K3s::import(host);
                 lines.push(
                     match (saved.get(&image, architecture), recipes.get(&image)) {
@@ -82,14 +82,14 @@ pub(crate) fn stages(
 }
 
 /// The images that a host lacks, each with a group that runs it and the note of its Dockerfile: the same name may stand for another one.
-fn lacking<'p>(
+fn missing_images<'p>(
     plan: &'p Plan,
     groups: &[&Workload],
     (host, facts): (&str, &HostFacts),
     saved: &SavedImages,
 ) -> BTreeMap<String, (&'p Workload, Option<Note>)> {
     let changed: BTreeSet<_> = groups.iter().map(|group| &group.name).collect();
-    let lacking = plan.workloads.iter().filter_map(|group| {
+    let missing = plan.workloads.iter().filter_map(|group| {
         let image = group.image.to_string();
         let is_own = group.members.iter().any(|one| one.host.as_str() == host);
         let is_copied = group.to_build().is_some() || saved.0.contains_key(&image);
@@ -98,8 +98,9 @@ fn lacking<'p>(
         let is_needed = group.kind != Kind::Service
             || may_run && is_copied
             || is_own && changed.contains(&group.name);
-        let recipe = group.to_build().map(|build| &build.recipe);
-        let note = recipe.map(|recipe| Note::new(&digest(image.as_bytes())[..16], recipe));
+        let dockerfile = group.to_build().map(|build| &build.dockerfile);
+        let note =
+            dockerfile.map(|dockerfile| Note::new(&digest(image.as_bytes())[..16], dockerfile));
         // K3S writes out the registry, and has no tag beside a digest.
         let end = image
             .find('@')
@@ -108,7 +109,7 @@ fn lacking<'p>(
         let has = facts.images.iter().any(is_named) && note.iter().all(|note| note.is_on(facts));
         (is_needed && !has).then_some((image, (group, note)))
     });
-    lacking.collect()
+    missing.collect()
 }
 
 #[cfg(test)]
@@ -131,7 +132,8 @@ mod tests {
             let image = web.image.to_string();
             let saved =
                 SavedImages::of([crate::system::images::file_name(&image, "1f", "amd64").into()]);
-            lacking(plan, &[], ("node-2", &HostFacts::default()), &saved).contains_key(&image)
+            missing_images(plan, &[], ("node-2", &HostFacts::default()), &saved)
+                .contains_key(&image)
         };
         assert!(node_2_gets_it(true) && !node_2_gets_it(false));
     }
@@ -185,10 +187,10 @@ esac
         let image = web.image.to_string();
         assert_eq!(refusal(&image, ""), None);
         assert_eq!(refusal(&image, r#""Volumes":{"/cache/":{}},"#), None);
-        let said = refusal(&image, r#""Volumes":{"/cache":{},"/uploads":{}},"#).unwrap();
+        let message = refusal(&image, r#""Volumes":{"/cache":{},"/uploads":{}},"#).unwrap();
         assert!(
-            said.contains("`VOLUME /uploads`") && !said.contains("/cache"),
-            "{said}"
+            message.contains("`VOLUME /uploads`") && !message.contains("/cache"),
+            "{message}"
         );
         assert!(refusal("other:1", "").unwrap().contains("cannot read"));
     }

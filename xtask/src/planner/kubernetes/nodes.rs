@@ -18,7 +18,7 @@ use crate::step::{Action, Stage, Step};
 
 /// A piece of work that a host notes.
 pub(crate) struct Note {
-    what: String,
+    description: String,
     /// The digest of all that the work depends on.
     version: String,
 }
@@ -26,7 +26,7 @@ pub(crate) struct Note {
 impl Note {
     pub(crate) fn new(what: &str, text: &str) -> Self {
         Self {
-            what: what.to_owned(),
+            description: what.to_owned(),
             version: digest(text.as_bytes())[..16].to_owned(),
         }
     }
@@ -34,13 +34,19 @@ impl Note {
     pub(crate) fn is_on(&self, facts: &HostFacts) -> bool {
         facts
             .done
-            .contains(&format!("{}.{}", self.what, self.version))
+            .contains(&format!("{}.{}", self.description, self.version))
     }
 
     pub(crate) fn line(&self, plan: &Plan, host: &str) -> String {
-        let (folder, Self { what, version }) = (Hosts::rollout_folder(plan), self);
+        let (
+            folder,
+            Self {
+                description,
+                version,
+            },
+        ) = (Hosts::rollout_folder(plan), self);
         format!(
-            "ssh {host} 'mkdir -p {folder}/done && cd {folder}/done && rm -f {what}.* && touch {what}.{version}'"
+            "ssh {host} 'mkdir -p {folder}/done && cd {folder}/done && rm -f {description}.* && touch {description}.{version}'"
         )
     }
 }
@@ -89,12 +95,12 @@ impl Nodes<'_> {
             let [firewall, settings] = self.notes(host);
             if !firewall.is_on(facts) {
                 set_up.hosts.insert(host.to_owned());
-                let mut lines = K3s::filter(plan, node);
+                let mut lines = K3s::load_firewall(plan, node);
                 lines.push(firewall.line(plan, host));
                 let action = Action::NodeFirewall(host.to_string());
                 match is_fresh {
                     true => fresh_firewalls.push(Step::new(action, lines)),
-                    false => set_up.firewalls.push(Stage::alone(action, lines)),
+                    false => set_up.firewalls.push(Stage::single_step(action, lines)),
                 }
             }
             let joins = is_fresh || !self.cluster.nodes.contains_key(host);
@@ -121,7 +127,7 @@ impl Nodes<'_> {
             }
             lines.extend(K3s::joined(node));
             if !joins {
-                lines.extend(ready_again(survey, host));
+                lines.extend(wait_for_pods(survey, host));
             }
             lines.push(settings.line(plan, host));
             let purpose = due.map_or_default(|due| format!(" {due}"));
@@ -131,7 +137,7 @@ impl Nodes<'_> {
             };
             match is_fresh && !node.is_server {
                 true => fresh_agents.push(Step::new(action, lines)),
-                false => starts.push(Stage::alone(action, lines)),
+                false => starts.push(Stage::single_step(action, lines)),
             }
         }
         set_up.stages.push(Stage::of(fresh_firewalls));
@@ -139,7 +145,7 @@ impl Nodes<'_> {
             let line = K3s::token(plan, &source);
             set_up
                 .stages
-                .push(Stage::alone(Action::FetchToken, vec![line]));
+                .push(Stage::single_step(Action::FetchToken, vec![line]));
         }
         let replaced = self.replaced().map(|host| self.forget(host));
         set_up.stages.extend(replaced.chain(starts));
@@ -182,7 +188,7 @@ impl Nodes<'_> {
             "kubectl -n kube-system delete --ignore-not-found secret {host}.node-password.k3s"
         ));
         lines.push(delete(host));
-        Stage::alone(Action::ForgetNode(host.to_string()), lines)
+        Stage::single_step(Action::ForgetNode(host.to_string()), lines)
     }
 
     /// The server that new ones join, and that has the token: a ready one, if there is any.
@@ -223,9 +229,9 @@ fn answers(host: &str) -> String {
 }
 
 /// The lines that wait for a host's pods after K3S restarts. Pods that were not ready before are skipped: this rollout may be their fix.
-fn ready_again(survey: &Survey, host: &str) -> Vec<String> {
+fn wait_for_pods(survey: &Survey, host: &str) -> Vec<String> {
     let mut pods: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
-    for pod in &survey.there {
+    for pod in &survey.live_objects {
         let metadata = &pod["metadata"];
         let stays = pod["kind"] == "Pod" && metadata["ownerReferences"][0]["kind"] != "Job";
         if stays && pod["spec"]["nodeName"] == host && Survey::is_ready(pod) {
@@ -249,7 +255,7 @@ fn delete(host: &str) -> String {
 }
 
 /// The line that succeeds if a rollout has set up this host. Other nodes are not ours to remove.
-pub(crate) fn is_ours(plan: &Plan, host: &str) -> String {
+pub(crate) fn is_managed(plan: &Plan, host: &str) -> String {
     quoted(&[
         "ssh",
         host,
@@ -261,7 +267,7 @@ pub(crate) fn is_ours(plan: &Plan, host: &str) -> String {
 
 /// The stage in which a host that has no members any more leaves Kubernetes. A server leaves etcd while it still runs, because the last
 /// but one would take the quorum with it. Without its token, it cannot join again in between.
-pub(crate) fn leaves(plan: &Plan, host: &str, is_server: bool) -> Stage {
+pub(crate) fn remove_node(plan: &Plan, host: &str, is_server: bool) -> Stage {
     let stop = "for unit in k3s k3s-agent; do ! systemctl cat $unit >/dev/null 2>&1 || sudo systemctl disable --now $unit; done";
     let mut lines = vec![
         format!("kubectl drain --ignore-daemonsets --delete-emptydir-data --timeout=15m {host}"),
@@ -273,11 +279,14 @@ pub(crate) fn leaves(plan: &Plan, host: &str, is_server: bool) -> Stage {
         delete(host),
         format!("ssh {host} rm -r {}/done", Hosts::rollout_folder(plan)),
     ]);
-    Step::new(Action::NodeLeaves(host.to_string()), lines).alone()
+    Step::new(Action::NodeLeaves(host.to_string()), lines).into_stage()
 }
 
 /// The stage that gives every host a pod of CoreDNS.
 pub(crate) fn spread_dns(cluster: &Cluster, nodes: &[Node]) -> Option<Stage> {
-    let wanted = cluster.wanted_dns_pods(nodes)?;
-    Some(Stage::alone(Action::SpreadDns, K3s::spread_dns(wanted)))
+    let wanted = cluster.desired_dns_pods(nodes)?;
+    Some(Stage::single_step(
+        Action::SpreadDns,
+        K3s::spread_dns(wanted),
+    ))
 }

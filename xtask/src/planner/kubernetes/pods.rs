@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use lurus_spec::Compiled;
 use lurus_spec::file_tree::{Impact, TreePath};
 use lurus_spec::literal::Name;
-use lurus_spec::plan::{About, Act, Kind, Member, Plan, Steps, Workload};
+use lurus_spec::plan::{Kind, Member, MemberAction, Plan, ScrapeSubject, Steps, Workload};
 use lurus_spec::targets::Target as _;
 use lurus_spec::targets::hosts::quoted;
 use lurus_spec::targets::k3s::K3s;
@@ -18,7 +18,7 @@ use lurus_spec::targets::k3s::manifests::applied_together;
 use lurus_spec::targets::k3s::migration::skip_migration;
 use serde_json::{Value, json};
 
-use crate::backend::runtime::{OnK3s, restart_time, start_limit};
+use crate::backend::runtime::{K3sRuntime, restart_time, start_timeout};
 use crate::changes::Objects;
 use crate::observe::alerts::Alerts;
 use crate::observe::drift::Survey;
@@ -45,7 +45,7 @@ pub(crate) struct Pods<'p> {
 
 impl<'p> Pods<'p> {
     /// The groups whose manifests differ, or whose pods have not followed them yet.
-    pub(crate) fn concerned(&self) -> impl Iterator<Item = &'p Workload> {
+    pub(crate) fn affected(&self) -> impl Iterator<Item = &'p Workload> {
         self.plan.workloads.iter().filter(|group| {
             let own = |kind| self.survey.of(kind, group.name.as_str());
             let is_behind = match group.kind {
@@ -55,7 +55,7 @@ impl<'p> Pods<'p> {
             };
             is_behind
                 || own("Deployment").any(Survey::has_older_pods)
-                || self.must_migrate(group)
+                || self.needs_migration(group)
                 || self.handover(group).is_some()
                 || self.is_held(group)
                 || !self.changes(&manifest(group)).is_empty()
@@ -67,7 +67,10 @@ impl<'p> Pods<'p> {
         let is_ready = |group: &_, member: &_| self.is_ready(group, member);
         let mut state = State::running(self.plan, is_ready, self.leaders);
         state.alerts.clone_from(&self.alerts);
-        for group in self.concerned().filter(|group| self.takes_turns(group)) {
+        for group in self
+            .affected()
+            .filter(|group| self.is_replaced_by_rollout(group))
+        {
             let mut pods = self.survey.of("Pod", group.name.as_str());
             let image = group.image.to_string();
             let is_older = pods.any(|pod| pod["spec"]["containers"][0]["image"] != image);
@@ -85,18 +88,18 @@ impl<'p> Pods<'p> {
     }
 
     /// The steps that need a person.
-    pub(crate) fn by_hand(&self) -> Vec<String> {
+    pub(crate) fn manual_steps(&self) -> Vec<String> {
         let mut steps = Vec::new();
-        for group in self.concerned() {
+        for group in self.affected() {
             let objects = Objects::between(self.changes(&manifest(group)));
-            steps.extend(objects.by_hand(&self.impact(group)));
+            steps.extend(objects.manual_steps(&self.impact(group)));
             let shrinks =
                 self.size(group) > group.members.len() && group.membership.remove.is_none();
             let leaving = group.resizing.iter().filter(|_| shrinks);
-            steps.extend(leaving.map(|own| {
+            steps.extend(leaving.map(|item| {
                 format!(
                     "the members that leave {}: {}",
-                    group.name, own.leaving.steps
+                    group.name, item.leaving.steps
                 )
             }));
         }
@@ -123,40 +126,47 @@ impl<'p> Pods<'p> {
             .chain(of_traefik)
             .chain(self.survey.secrets.iter().cloned())
             .collect();
-        stages.push(Stage::alone(Action::ApplyShared, lines));
-        stages.extend(membership::leaves(&K3s, self.plan, |group| {
+        stages.push(Stage::single_step(Action::ApplyShared, lines));
+        stages.extend(membership::removal_stages(&K3s, self.plan, |group| {
             self.size(group)
         }));
         stages.push(self.pass.orders(&K3s, self.plan));
 
-        let concerned: Vec<&Workload> = self.concerned().collect();
-        let mut turns: Vec<_> = self.plan.order.iter().collect();
+        let concerned: Vec<&Workload> = self.affected().collect();
+        let mut start_steps: Vec<_> = self.plan.order.iter().collect();
         if self.pass.is_falling() {
-            turns.reverse();
+            start_steps.reverse();
         }
-        let mut migrations = Migrations::due(self.plan, |group| self.must_migrate(group));
+        let mut migrations = Migrations::due(self.plan, |group| self.needs_migration(group));
         let mut last = Vec::new();
-        for turn in turns {
+        for start_step in start_steps {
             let own = concerned.iter().copied();
-            let own: Vec<&Workload> = own.filter(|own| own.component == turn.component).collect();
+            let own: Vec<&Workload> = own
+                .filter(|own| own.component == start_step.component)
+                .collect();
             if own.is_empty() {
                 continue;
             }
-            let due = migrations.before(&turn.component).into_iter();
+            let due = migrations.before(&start_step.component).into_iter();
             stages.extend(due.map(|group| self.migration(group, &concerned)));
-            stages.extend(self.component(&turn.component, &own));
+            stages.extend(self.component(&start_step.component, &own));
             // Those that watch others can be healthy only at the end.
-            if turn.watches { &mut last } else { &mut stages }.push(healthy(&turn.component));
+            if start_step.watches {
+                &mut last
+            } else {
+                &mut stages
+            }
+            .push(healthy(&start_step.component));
         }
         let edge = self.apply("edge.yaml").into_iter().collect();
-        stages.push(Stage::alone(Action::ApplyEdge, edge));
+        stages.push(Stage::single_step(Action::ApplyEdge, edge));
         // Until now, clients and monitoring may have used the names of the former pods.
         for group in &concerned {
             if let Some(line) = self.handover(group) {
                 let action = Action::AwaitPods(group.name.to_string(), Vec::new());
                 let step = Step::new(action, vec![line, K3s::rolled_out(self.plan, group)]);
                 let time = restart_time(group, None) * group.members.len() as u64;
-                stages.push(step.allowing(time).alone());
+                stages.push(step.allowing(time).into_stage());
             }
         }
         // A task may wait for members that start later.
@@ -164,8 +174,8 @@ impl<'p> Pods<'p> {
             .iter()
             .filter(|group| matches!(group.kind, Kind::Task { .. }));
         let tasks = tasks.map(|group| self.finished(group));
-        stages.push(Step::new(Action::Prune, self.survey.left.clone()).alone());
-        stages.push(Step::new(Action::AwaitTasks, tasks.collect()).alone());
+        stages.push(Step::new(Action::Prune, self.survey.prune_commands.clone()).into_stage());
+        stages.push(Step::new(Action::AwaitTasks, tasks.collect()).into_stage());
         stages.extend(last);
         stages
     }
@@ -176,7 +186,7 @@ impl<'p> Pods<'p> {
         format!("kubectl -n {space} wait --for=condition=Complete --timeout=15m job -l {own}")
     }
 
-    fn must_migrate(&self, group: &Workload) -> bool {
+    fn needs_migration(&self, group: &Workload) -> bool {
         let name = group.name.to_string();
         !self.changes(&format!("migrations/{name}.yaml")).is_empty()
             || self.survey.migrating.contains(&name)
@@ -190,9 +200,9 @@ impl<'p> Pods<'p> {
             true => ["StatefulSet", "Deployment"],
             false => ["Deployment", "StatefulSet"],
         };
-        let mut former = self.survey.of(from, name);
-        let is_due =
-            group.kind == Kind::Service && former.any(|own| own["metadata"]["name"] == name);
+        let mut previous = self.survey.of(from, name);
+        let is_due = group.kind == Kind::Service
+            && previous.any(|object| object["metadata"]["name"] == name);
         is_due.then(|| quoted(&["handed_over", &space, name, from, to]))
     }
 
@@ -200,12 +210,16 @@ impl<'p> Pods<'p> {
     fn migration(&self, group: &Workload, concerned: &[&Workload]) -> Stage {
         if self.skips_migrations {
             let action = Action::Apply(format!("{}.migration", group.name));
-            return Stage::alone(action, vec![skip_migration(self.plan, group)]);
+            return Stage::single_step(action, vec![skip_migration(self.plan, group)]);
         }
-        let tasks = self.plan.before_migration(group).into_iter().filter(|own| {
-            let is_concerned = concerned.iter().any(|other| other.name == own.name);
-            is_concerned && matches!(own.kind, Kind::Task { .. })
-        });
+        let tasks = self
+            .plan
+            .before_migration(group)
+            .into_iter()
+            .filter(|item| {
+                let is_concerned = concerned.iter().any(|other| other.name == item.name);
+                is_concerned && matches!(item.kind, Kind::Task { .. })
+            });
         let lines = tasks.map(|task| self.finished(task));
         let lines = lines.chain(migration::guards(&K3s, self.plan, group));
         let run = K3s::migrate(self.plan, group);
@@ -215,7 +229,7 @@ impl<'p> Pods<'p> {
 
     /// The stages of one component, of which these groups are concerned.
     fn component(&self, name: &Name, groups: &[&Workload]) -> Vec<Stage> {
-        let in_turn = |group: &&&Workload| self.takes_turns(group);
+        let in_turn = |group: &&&Workload| self.is_replaced_by_rollout(group);
         let stores: Vec<&Workload> = groups.iter().filter(in_turn).copied().collect();
         let [first, last] = [0, 1].map(|at| {
             let lines = groups
@@ -223,12 +237,18 @@ impl<'p> Pods<'p> {
                 .flat_map(|own| self.inside(own, &self.settings(own)[at]));
             lines.collect::<Vec<_>>()
         });
-        let mut stages = vec![Stage::alone(Action::Configure(name.to_string()), first)];
+        let mut stages = vec![Stage::single_step(
+            Action::Configure(name.to_string()),
+            first,
+        )];
 
         // A new exporter may log in as a user that old members lack, and would report them as down.
         let (exporters, others): (Vec<&Workload>, Vec<&Workload>) =
             groups.iter().partition(|own| self.queries(own, &stores));
-        let mut lines: Vec<String> = stores.iter().map(|own| self.told(own, true)).collect();
+        let mut lines: Vec<String> = stores
+            .iter()
+            .map(|own| self.update_strategy_command(own, true))
+            .collect();
         for group in others {
             let mut jobs = self.survey.of("Job", group.name.as_str());
             let has_failed = matches!(group.kind, Kind::Task { .. })
@@ -239,9 +259,9 @@ impl<'p> Pods<'p> {
             );
             lines.push(self.applied(&manifest(group)));
         }
-        stages.push(Stage::alone(Action::Apply(name.to_string()), lines));
+        stages.push(Stage::single_step(Action::Apply(name.to_string()), lines));
 
-        let runtime = OnK3s::new(self.plan);
+        let runtime = K3sRuntime::new(self.plan);
         for group in &stores {
             let members = group.members.iter().filter(|one| !self.is_done(group, one));
             let members = members.map(|member| Restart {
@@ -259,9 +279,15 @@ impl<'p> Pods<'p> {
             };
             stages.extend(rolling.stages(&members));
         }
-        stages.push(Stage::alone(Action::Configure(name.to_string()), last));
+        stages.push(Stage::single_step(
+            Action::Configure(name.to_string()),
+            last,
+        ));
 
-        let mut lines: Vec<String> = stores.iter().map(|own| self.told(own, false)).collect();
+        let mut lines: Vec<String> = stores
+            .iter()
+            .map(|own| self.update_strategy_command(own, false))
+            .collect();
         lines.extend(exporters.iter().map(|own| self.applied(&manifest(own))));
         let services = groups
             .iter()
@@ -274,13 +300,13 @@ impl<'p> Pods<'p> {
             .iter()
             .map(|group| restart_time(group, None) * group.members.len() as u64);
         let sole = groups.iter().filter_map(|group| match &group.members[..] {
-            [only] if self.has_new_template(group) && !self.takes_turns(group) => {
+            [only] if self.has_new_template(group) && !self.is_replaced_by_rollout(group) => {
                 Some(Subject::of(group, only))
             }
             _ => None,
         });
         let step = Step::new(Action::AwaitPods(name.to_string(), sole.collect()), lines);
-        stages.push(step.allowing(time.sum()).alone());
+        stages.push(step.allowing(time.sum()).into_stage());
         stages
     }
 
@@ -288,7 +314,7 @@ impl<'p> Pods<'p> {
     fn released(&self, group: &Workload) -> Option<String> {
         let is_application = group.connections.is_some() && group.volumes.is_empty();
         let space = self.plan.identity().project();
-        let seconds = start_limit(group, None).to_string();
+        let seconds = start_timeout(group, None).to_string();
         let function = match is_deployment(self.plan, group) {
             true => "deployed",
             false => "released",
@@ -300,7 +326,7 @@ impl<'p> Pods<'p> {
     /// Whether a group is an exporter that queries the members of one of these stores.
     fn queries(&self, exporter: &Workload, stores: &[&Workload]) -> bool {
         self.plan.scrapes.iter().any(|scrape| {
-            let About::Asked { group, .. } = &scrape.about else {
+            let ScrapeSubject::Probed { group, .. } = &scrape.about else {
                 return false;
             };
             scrape.group == exporter.name && stores.iter().any(|store| store.name == *group)
@@ -315,7 +341,7 @@ impl<'p> Pods<'p> {
             noted.flat_map(|noted| serde_json::from_str::<Vec<String>>(noted).unwrap_or_default());
         let mut commands = [BTreeSet::new(), noted.collect()];
         let objects = Objects::between(self.changes(&manifest(group)));
-        for Steps { first, last, .. } in objects.by_program(&self.impact(group)) {
+        for Steps { first, last, .. } in objects.automatic_steps(&self.impact(group)) {
             commands[0].extend(first);
             commands[1].extend(last);
         }
@@ -326,8 +352,8 @@ impl<'p> Pods<'p> {
     fn inside(&self, group: &Workload, commands: &BTreeSet<String>) -> Vec<String> {
         let member = group.members.iter().find(|one| self.is_ready(group, one));
         let lines = commands.iter().filter_map(|command| {
-            let words = ["sh", "-c", command].map(str::to_owned);
-            K3s.command(self.plan, member?, &Act::Run(words.into()))
+            let args = ["sh", "-c", command].map(str::to_owned);
+            K3s.command(self.plan, member?, &MemberAction::Run(args.into()))
         });
         lines.collect()
     }
@@ -338,7 +364,7 @@ impl<'p> Pods<'p> {
     }
 
     /// Whether the members of a group are replaced here, and not by Kubernetes: they have data, and run with another template.
-    fn takes_turns(&self, group: &Workload) -> bool {
+    fn is_replaced_by_rollout(&self, group: &Workload) -> bool {
         !group.volumes.is_empty() && (self.is_held(group) || self.has_new_template(group))
     }
 
@@ -354,14 +380,16 @@ impl<'p> Pods<'p> {
 
     /// Whether a rollout has told the StatefulSet of a group to wait.
     fn is_held(&self, group: &Workload) -> bool {
-        let mut own = self.survey.of("StatefulSet", group.name.as_str());
-        own.any(|set| set["spec"]["updateStrategy"]["type"] == "OnDelete")
+        let mut stateful_sets = self.survey.of("StatefulSet", group.name.as_str());
+        stateful_sets.any(|set| set["spec"]["updateStrategy"]["type"] == "OnDelete")
     }
 
     /// Whether an interrupted rollout has dealt with a member.
     fn is_done(&self, group: &Workload, member: &Member) -> bool {
-        let mut own = self.survey.of("StatefulSet", group.name.as_str());
-        let today = own.next().map(|set| &set["status"]["updateRevision"]);
+        let mut stateful_sets = self.survey.of("StatefulSet", group.name.as_str());
+        let today = stateful_sets
+            .next()
+            .map(|set| &set["status"]["updateRevision"]);
         let has = self.pod(group, member);
         let has = has.map(|pod| &pod["metadata"]["labels"]["controller-revision-hash"]);
         !self.has_new_template(group) && has == today && self.is_ready(group, member)
@@ -373,7 +401,9 @@ impl<'p> Pods<'p> {
 
     fn pod<'s>(&'s self, group: &'s Workload, member: &Member) -> Option<&'s Value> {
         let mut pods = self.survey.of("Pod", group.name.as_str());
-        pods.find(|pod| K3s::member(self.plan, pod).is_some_and(|own| own.name == member.name))
+        pods.find(|pod| {
+            K3s::member(self.plan, pod).is_some_and(|candidate| candidate.name == member.name)
+        })
     }
 
     /// The number of members that Kubernetes keeps of a group.
@@ -385,7 +415,7 @@ impl<'p> Pods<'p> {
     }
 
     /// The line that tells a StatefulSet to wait, or to replace its pods by itself again.
-    fn told(&self, group: &Workload, waits: bool) -> String {
+    fn update_strategy_command(&self, group: &Workload, waits: bool) -> String {
         let [_, last] = self.settings(group);
         let due = (waits && !last.is_empty()).then(|| json!(last).to_string());
         let strategy = if waits { "OnDelete" } else { "RollingUpdate" };

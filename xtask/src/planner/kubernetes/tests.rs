@@ -61,14 +61,14 @@ fn running(plan: &Plan) -> Survey {
         set
     });
     Survey {
-        there: pods.chain(sets).collect(),
+        live_objects: pods.chain(sets).collect(),
         ..Survey::default()
     }
 }
 
 fn object<'s>(survey: &'s mut Survey, kind: &str, name: &str) -> &'s mut Value {
-    let mut all = survey.there.iter_mut();
-    all.find(|own| own["kind"] == kind && own["metadata"]["name"] == name)
+    let mut all = survey.live_objects.iter_mut();
+    all.find(|object| object["kind"] == kind && object["metadata"]["name"] == name)
         .unwrap()
 }
 
@@ -183,7 +183,9 @@ fn a_standalone_server_restarts_before_its_new_cluster_is_checked() {
     let stages = stages(|survey| {
         object(survey, "StatefulSet", "nats")["spec"]["replicas"] = json!(1);
         for new in ["nats-2", "nats-3"] {
-            survey.there.retain(|own| own["metadata"]["name"] != new);
+            survey
+                .live_objects
+                .retain(|own| own["metadata"]["name"] != new);
         }
         with_new_template(survey, "nats");
     });
@@ -221,7 +223,7 @@ fn the_stateful_set_of_an_earlier_release_hands_over_after_its_observers_have_ch
         object(survey, "Deployment", "gateway")["kind"] = json!("StatefulSet");
         with_new_template(survey, "prometheus");
         survey
-            .left
+            .prune_commands
             .push("kubectl delete statefulset/gateway".to_owned());
     }));
     let order = [

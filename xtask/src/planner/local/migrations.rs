@@ -8,9 +8,9 @@ use lurus_spec::targets::compose::ServiceKind;
 use lurus_spec::targets::hosts::quoted;
 use lurus_spec::targets::local::Local;
 
-use super::WHEN;
+use super::CHECK_TIMING;
 use crate::backend::checks::health_check;
-use crate::backend::runtime::{States, ready};
+use crate::backend::runtime::{States, wait_ready};
 use crate::planner::migration::{self, Migrations};
 use crate::step::{Action, Stage};
 
@@ -47,11 +47,11 @@ pub(super) fn stages(plan: &Plan, file: &str, states: &States, workload: &Worklo
     });
     let started: BTreeSet<&Name> = started.map(|(own, _)| &own.component).collect();
     let checks = started.into_iter();
-    let checks = checks.flat_map(|component| health_check(&Local, plan, component, WHEN));
+    let checks = checks.flat_map(|component| health_check(&Local, plan, component, CHECK_TIMING));
     let lines = up
         .into_iter()
-        .chain(ready(plan, "", &servers, &[ServiceKind::Server]))
-        .chain(ready(plan, "", &tasks, &[ServiceKind::Task]))
+        .chain(wait_ready(plan, "", &servers, &[ServiceKind::Server]))
+        .chain(wait_ready(plan, "", &tasks, &[ServiceKind::Task]))
         .chain(checks);
     let mut run = migration::guards(&Local, plan, workload);
     let migrate = Local::migrate(file, workload);
@@ -63,7 +63,7 @@ pub(super) fn stages(plan: &Plan, file: &str, states: &States, workload: &Worklo
         |_| true,
     ));
     [
-        Stage::alone(
+        Stage::single_step(
             Action::StartForMigration(workload.name.to_string()),
             lines.collect(),
         ),

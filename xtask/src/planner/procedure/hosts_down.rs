@@ -2,10 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use lurus_spec::plan::automation::{AutomatedStep, Automation, Effect, Pick, Values};
-use lurus_spec::plan::{Act, Member, Plan, Workload};
+use lurus_spec::plan::automation::{AutomatedStep, Automation, Effect, MemberSelector, Values};
+use lurus_spec::plan::{Member, MemberAction, Plan, Workload};
 
-use super::{Procedure, is_of_clients, is_rollout, must_be_finished, stops_members, stops_store};
+use super::{
+    Procedure, is_of_clients, is_point_of_no_return, is_rollout, stops_members, stops_store,
+};
 use crate::observe::journal::Journal;
 use crate::observe::skipped_hosts;
 use crate::safety::procedure;
@@ -13,30 +15,30 @@ use crate::system::outcome::Failure;
 use crate::system::target::On;
 
 /// The value with the hosts that were left out at the beginning. No parameter can have this name.
-const LEFT_OUT: &str = "left out";
+const SKIPPED_HOSTS: &str = "left out";
 
 pub(super) fn note(values: &mut Values, without: &[String]) {
     if !without.is_empty() {
-        values.insert(LEFT_OUT.to_owned(), without.join(" "));
+        values.insert(SKIPPED_HOSTS.to_owned(), without.join(" "));
     }
 }
 
 /// Whether steps can do without a member: it is an application, or gets its data from the others when it returns.
-pub(super) fn can_spare(group: &Workload) -> bool {
+pub(super) fn is_skippable(group: &Workload) -> bool {
     is_replicated(group) || group.connections.is_some() && group.volumes.is_empty()
 }
 
 /// Whether a step is the new backup at the end of a restore. The data is back without it, and its host may have taken the backups along.
 pub(super) fn is_follow_up(plan: &Plan, automation: &Automation, step: &AutomatedStep) -> bool {
-    let is_job_of_another = |(_, name, act): &(_, _, Act)| {
+    let is_job_of_another = |(_, name, act): &(_, _, MemberAction)| {
         let component = plan.member(name).map(|(group, _)| group.component.as_str());
-        matches!(act, Act::Repeat) && component != Some(&automation.subject)
+        matches!(act, MemberAction::Repeat) && component != Some(&automation.subject)
     };
-    let acts = step.acts(&Values::new()).unwrap_or_default();
+    let acts = step.actions(&Values::new()).unwrap_or_default();
     automation.verb == "restore"
         && automation.steps.last() == Some(step)
         && step.effect == Effect::Change
-        && automation.steps.iter().any(must_be_finished)
+        && automation.steps.iter().any(is_point_of_no_return)
         && !acts.is_empty()
         && acts.iter().all(is_job_of_another)
 }
@@ -47,7 +49,7 @@ fn is_replicated(group: &Workload) -> bool {
 
 /// The member that takes the steps of the named one. The choice lasts until the end, even if the host returns.
 pub(super) fn acting<'p>(group: &'p Workload, named: &'p Member, values: &Values) -> &'p Member {
-    let Some(left_out) = values.get(LEFT_OUT).filter(|_| is_replicated(group)) else {
+    let Some(left_out) = values.get(SKIPPED_HOSTS).filter(|_| is_replicated(group)) else {
         return named;
     };
     let first = &group.members[0];
@@ -63,7 +65,7 @@ pub(super) fn acting<'p>(group: &'p Workload, named: &'p Member, values: &Values
 }
 
 impl Procedure<'_> {
-    pub(super) fn left_out(&self) -> &[String] {
+    pub(super) fn skipped_hosts(&self) -> &[String] {
         self.without.unwrap_or_default()
     }
 
@@ -71,7 +73,7 @@ impl Procedure<'_> {
     pub(crate) fn down(&self) -> Vec<String> {
         let absent = self.journals.absent.iter().map(|(host, _)| host);
         match self.on {
-            On::Hosts => absent.chain(self.left_out()).cloned().collect(),
+            On::Hosts => absent.chain(self.skipped_hosts()).cloned().collect(),
             On::Local | On::K3s => Vec::new(),
         }
     }
@@ -81,7 +83,7 @@ impl Procedure<'_> {
     }
 
     /// Whether `--without` lets it go on while a host is down.
-    pub(crate) fn has_way_around(&self) -> bool {
+    pub(crate) fn has_workaround(&self) -> bool {
         self.without.is_some() && self.on == On::Hosts && !self.sets_up_hosts()
     }
 
@@ -98,7 +100,7 @@ impl Procedure<'_> {
         self.steps().iter().any(stops_members)
             && !is_shared
             && stores.any(|group| {
-                self.left_out().contains(
+                self.skipped_hosts().contains(
                     &acting(group, &group.members[0], &journal.values)
                         .host
                         .to_string(),
@@ -120,9 +122,9 @@ impl Procedure<'_> {
     }
 
     /// Refuses steps for members that cannot take part. One that missed a restore would come back with the old data.
-    pub(super) fn must_reach(&self, steps: &[AutomatedStep]) -> Result<(), Failure> {
+    pub(super) fn ensure_reachable(&self, steps: &[AutomatedStep]) -> Result<(), Failure> {
         // A team may reach Kubernetes by `kubectl` alone.
-        if self.on == On::K3s && !steps.iter().any(must_be_finished) {
+        if self.on == On::K3s && !steps.iter().any(is_point_of_no_return) {
             return Ok(());
         }
         let (plan, journals) = (self.plan, self.journals);
@@ -140,18 +142,20 @@ impl Procedure<'_> {
         {
             let may_skip =
                 stops_clients(step) || is_restored && is_follow_up(plan, self.automation, step);
-            for (pick, name, _) in step.acts(&Values::new()).unwrap_or_default() {
-                if let Some((group, member)) = plan.member(&name).filter(|_| pick == Pick::Named) {
+            for (pick, name, _) in step.actions(&Values::new()).unwrap_or_default() {
+                if let Some((group, member)) =
+                    plan.member(&name).filter(|_| pick == MemberSelector::Named)
+                {
                     *named.entry(member.host.as_str()).or_insert(true) &=
-                        may_skip || can_spare(group);
+                        may_skip || is_skippable(group);
                 }
             }
         }
-        let is_spare = |host: &str| self.has_way_around() && named.get(host) != Some(&false);
+        let is_spare = |host: &str| self.has_workaround() && named.get(host) != Some(&false);
         let is_silent = journals.remote_hosts().is_empty();
         let rolls_out = steps.iter().any(is_rollout);
         let mut absent = journals.absent.clone();
-        if self.has_way_around() {
+        if self.has_workaround() {
             let empty = journals
                 .remote_hosts()
                 .into_iter()
@@ -159,7 +163,7 @@ impl Procedure<'_> {
             absent.extend(empty.map(|host| (host.to_owned(), format!("{host} is empty"))));
         }
         absent.retain(|(host, _)| {
-            let is_left_out = self.left_out().contains(host) && is_spare(host);
+            let is_left_out = self.skipped_hosts().contains(host) && is_spare(host);
             is_silent || rolls_out || named.contains_key(host.as_str()) && !is_left_out
         });
         let hosts = Vec::from_iter(absent.iter().map(|(host, _)| host.as_str()));
@@ -168,7 +172,7 @@ impl Procedure<'_> {
         } else if self.sets_up_hosts() {
             self.site_advice(steps).to_owned()
         } else if hosts.iter().all(|host| is_spare(host)) {
-            skipped_hosts::way_around(&hosts)
+            skipped_hosts::workaround(&hosts)
         } else if journals.unfinished.is_some() || !journals.abandoned.is_empty() {
             let stops = |step: &AutomatedStep| stops_store(plan, self.automation, step);
             let flags = match self.steps().iter().any(stops) {
@@ -182,7 +186,7 @@ impl Procedure<'_> {
             "the procedure has steps there: bring the host back, or replace it and run `rollout`"
                 .to_owned()
         };
-        procedure::must_reach(&absent, &advice)
+        procedure::ensure_reachable(&absent, &advice)
     }
 }
 

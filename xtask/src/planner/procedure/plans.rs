@@ -15,7 +15,7 @@ fn restores(description: &Description, subject: &str) -> String {
         }
         text += &format!("\n{}\n", automation.usage("shop").unwrap());
         for (number, step) in (1..).zip(&automation.steps) {
-            let note = match must_be_finished(step) {
+            let note = match is_point_of_no_return(step) {
                 true => " [must be finished]",
                 false => "",
             };
@@ -57,7 +57,12 @@ fn commands_and_outages() {
             file: Some("FILE".into()),
         };
         for step in &automation.steps {
-            stages.extend(procedure.stages(step, &values, &Seen::default()).unwrap().0);
+            stages.extend(
+                procedure
+                    .stages(step, &values, &StepObservation::default())
+                    .unwrap()
+                    .0,
+            );
         }
         for phase in procedure.outline(0, &values, &running).unwrap() {
             for note in phase.plan.stages().iter().flat_map(|stage| &stage.notes) {
@@ -94,7 +99,7 @@ fn services_are_stopped_while_the_data_is_switched() {
         let before = web.clone();
         for phase in procedure.outline(0, &values, &running).unwrap() {
             for effect in phase.plan.stages().iter().flat_map(Stage::effects) {
-                if effect.group == "web" && effect.does == crate::step::Does::Start {
+                if effect.group == "web" && effect.kind == crate::step::EffectKind::Start {
                     web.insert(effect.to.member);
                 } else {
                     web.remove(&effect.to.member);
@@ -135,7 +140,7 @@ fn a_scheduled_client_is_paused_and_its_run_is_ended() {
     let plan = &lurus_spec::compile_plans(&cluster).unwrap().plans["hosts"];
     let mut steps = plan.automations().flat_map(|(_, one)| &one.steps);
     let step = steps.find(|step| step.id == "stop-clients:pg").unwrap();
-    let acts = step.acts(&Values::new()).unwrap().into_iter();
+    let acts = step.actions(&Values::new()).unwrap().into_iter();
     let acts = Vec::from_iter(acts.map(|(_, name, act)| {
         let (group, member) = plan.member(&name).unwrap();
         (group, member, act)
@@ -147,7 +152,10 @@ fn a_scheduled_client_is_paused_and_its_run_is_ended() {
     assert!(lines.find(end) > lines.find(pause), "{lines}");
 
     let on = On::K3s;
-    let scheduled = Vec::from_iter(acts.into_iter().filter(|(.., act)| *act == Act::Pause));
+    let scheduled = Vec::from_iter(
+        acts.into_iter()
+            .filter(|(.., act)| *act == MemberAction::Pause),
+    );
     let lines = crate::backend::procedure::Lines { plan, on }.of(step, &scheduled);
     let lines = lines.unwrap().join("\n");
     assert!(lines.find("delete job") > lines.find("suspend"), "{lines}");

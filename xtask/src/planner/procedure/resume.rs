@@ -9,7 +9,7 @@ use lurus_spec::migrations::journal::had_title;
 use lurus_spec::plan::Plan;
 use lurus_spec::plan::automation::{AutomatedStep, Automation, Effect, Values};
 
-use super::{Procedure, first_step, hosts_down, label, must_be_finished, stops_store};
+use super::{Procedure, first_step, hosts_down, is_point_of_no_return, label, stops_store};
 use crate::observe::journal::{Journal, StepRecord};
 use crate::safety::procedure;
 use crate::system::outcome::Failure;
@@ -36,9 +36,9 @@ pub(crate) struct Abandonment<'a> {
 impl<'a> Procedure<'a> {
     /// Resumes the unfinished run, or else begins one with these values.
     pub(crate) fn start(&self, mut values: Values, now: String) -> Result<Start, Failure> {
-        self.must_be_unlocked()?;
-        procedure::left_out_must_be_down(self.journals, self.left_out())?;
-        hosts_down::note(&mut values, self.left_out());
+        self.ensure_unlocked()?;
+        procedure::ensure_skipped_are_down(self.journals, self.skipped_hosts())?;
+        hosts_down::note(&mut values, self.skipped_hosts());
         let journal = Journal {
             began: now,
             id: self.id.clone(),
@@ -52,7 +52,7 @@ impl<'a> Procedure<'a> {
         if let Some(unfinished) = &self.journals.unfinished {
             return self.resume(unfinished, journal);
         }
-        self.must_reach(&self.automation.steps)?;
+        self.ensure_reachable(&self.automation.steps)?;
         Ok(Start {
             journal,
             needs_checks: true,
@@ -67,10 +67,10 @@ impl<'a> Procedure<'a> {
         let is_unwritten = first(Effect::Destroy).is_some_and(|writes| unfinished.done < writes);
         let set_up = first(Effect::SetUp).filter(|_| is_unwritten);
         let is_repeated = unfinished.command == self.command;
-        procedure::must_continue(
+        procedure::ensure_resumable(
             unfinished,
             is_repeated || set_up.is_some() && unfinished.is_of(&self.id, &self.title),
-            fitted(self.automation, unfinished).as_ref() == Some(self.automation),
+            match_journal(self.automation, unfinished).as_ref() == Some(self.automation),
         )?;
         if is_repeated {
             journal.values.clone_from(&unfinished.values);
@@ -84,14 +84,18 @@ impl<'a> Procedure<'a> {
         }
         let starts_over = self.has_lost_its_progress(&journal);
         if starts_over {
-            hosts_down::note(&mut journal.values, self.left_out());
+            hosts_down::note(&mut journal.values, self.skipped_hosts());
             journal.done = 0;
         }
-        self.must_reach(&self.steps()[journal.done..])?;
+        self.ensure_reachable(&self.steps()[journal.done..])?;
         Ok(Start {
             journal,
             // What the checks have found for its scratch work was about the other member.
-            needs_checks: starts_over && self.steps().iter().any(|step| self.is_aside(step)),
+            needs_checks: starts_over
+                && self
+                    .steps()
+                    .iter()
+                    .any(|step| self.has_no_side_effects(step)),
             starts_over,
             resends_secrets: rewound.is_some(),
         })
@@ -108,7 +112,7 @@ impl<'a> Procedure<'a> {
 
     /// With `anyway`, the operator accepts whatever data the members have.
     pub(crate) fn abandon(&self, anyway: bool) -> Result<Abandonment<'a>, Failure> {
-        self.must_be_unlocked()?;
+        self.ensure_unlocked()?;
         let Some(journal) = &self.journals.unfinished else {
             let lifted = self.abandoned_runs(&self.id, &self.title);
             let Some(earlier) = lifted.first() else {
@@ -131,7 +135,7 @@ impl<'a> Procedure<'a> {
         };
         if anyway {
             result.lifted = self.abandoned_runs(&journal.id, &journal.title);
-        } else if leaves_members_unfit(self.plan, journal) {
+        } else if leaves_members_inconsistent(self.plan, journal) {
             result.guard = Some(journal);
             result.message += "; their data may be incomplete, \
                                so `rollout` refuses until you have restored again";
@@ -144,16 +148,20 @@ impl<'a> Procedure<'a> {
         all.filter(|earlier| earlier.is_of(id, title)).collect()
     }
 
-    fn must_be_unlocked(&self) -> Result<(), Failure> {
-        match self.steps().iter().all(|step| self.is_aside(step)) {
+    fn ensure_unlocked(&self) -> Result<(), Failure> {
+        match self
+            .steps()
+            .iter()
+            .all(|step| self.has_no_side_effects(step))
+        {
             true => Ok(()),
-            false => procedure::must_be_unlocked(self.plan, self.journals),
+            false => procedure::ensure_unlocked(self.plan, self.journals),
         }
     }
 }
 
 /// The procedure with the journal's steps; `None` if it lacks one of them, or the journal lacks one that matters.
-pub(crate) fn fitted(automation: &Automation, journal: &Journal) -> Option<Automation> {
+pub(crate) fn match_journal(automation: &Automation, journal: &Journal) -> Option<Automation> {
     let mut fitted = automation.clone();
     let mut unused = fitted.steps.split_off(first_step(automation));
     for (index, title) in journal.steps.iter().enumerate() {
@@ -184,7 +192,7 @@ pub(crate) fn fitted(automation: &Automation, journal: &Journal) -> Option<Autom
             .filter(|step| step.effect == Effect::StartClients);
         starts.for_each(|step| step.effect = Effect::Restart);
     }
-    let is_complete = !unused.iter().any(must_be_finished);
+    let is_complete = !unused.iter().any(is_point_of_no_return);
     (is_complete && journal.done <= journal.steps.len()).then_some(fitted)
 }
 
@@ -199,7 +207,7 @@ fn records(plan: &Plan, automation: &Automation) -> Vec<StepRecord> {
 }
 
 /// Whether a restore may have come so far that its stopped members must not simply start again.
-fn leaves_members_unfit(plan: &Plan, journal: &Journal) -> bool {
+fn leaves_members_inconsistent(plan: &Plan, journal: &Journal) -> bool {
     let is_unfit = |records: &[StepRecord]| {
         let Some((done, left)) = records.split_at_checked(journal.done) else {
             return true;
@@ -212,7 +220,8 @@ fn leaves_members_unfit(plan: &Plan, journal: &Journal) -> bool {
     }
     // COMPAT(0.5.0): only the procedure that fits the titles tells what the steps did.
     let all = plan.automations();
-    let known = Vec::from_iter(all.filter_map(|(_, automation)| fitted(automation, journal)));
+    let known =
+        Vec::from_iter(all.filter_map(|(_, automation)| match_journal(automation, journal)));
     if known.is_empty() {
         // Nothing says what its steps have done.
         let is_restore = journal.command.starts_with("cargo xtask restore ");

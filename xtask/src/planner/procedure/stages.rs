@@ -2,16 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use lurus_spec::plan::automation::{AutomatedStep, Effect, Pick, Values};
-use lurus_spec::plan::{Act, Kind, Member, Workload};
+use lurus_spec::plan::automation::{AutomatedStep, Effect, MemberSelector, Values};
+use lurus_spec::plan::{Kind, Member, MemberAction, Workload};
 use lurus_spec::targets::hosts::quoted;
 
-use super::hosts_down::{acting, can_spare, is_follow_up};
+use super::hosts_down::{acting, is_follow_up, is_skippable};
 use super::{Procedure, is_of_clients};
-use crate::backend::checks::{When, health_check};
-use crate::backend::procedure::{Lines, Placed, literal};
+use crate::backend::checks::{CheckTiming, health_check};
+use crate::backend::procedure::{BoundAction, Lines, literal};
 use crate::backend::runtime;
-use crate::observe::drift::few;
+use crate::observe::drift::abbreviate;
 use crate::observe::selectors::primary_test;
 use crate::observe::skipped_hosts::can_be_checked;
 use crate::planner::restart::RollingRestart;
@@ -20,28 +20,28 @@ use crate::step::{Action, Reason, Restart, Stage, Step, StepKind, Subject};
 use crate::system::target::On;
 
 /// The time of a step grows with the data, so only the operator can tell a slow one from one that hangs.
-const LONGEST: u64 = 7 * 24 * 3600;
+const STEP_TIMEOUT: u64 = 7 * 24 * 3600;
 
 /// The value with the instances that were stopped when the procedure began. No parameter can have this name.
 pub(crate) const STOPPED_BEFORE: &str = "stopped before";
 
 /// A member as a step names it.
-type Named<'p> = (Pick, &'p Workload, &'p Member);
+type NamedMember<'p> = (MemberSelector, &'p Workload, &'p Member);
 
 /// What was observed just before a step.
 #[derive(Default)]
-pub(crate) struct Seen<'p> {
+pub(crate) struct StepObservation<'p> {
     /// The member that was found for each of the step's [`picks`](Procedure::picks).
-    pub(crate) picked: Vec<(Pick, &'p Member, Option<&'p Member>)>,
+    pub(crate) picked: Vec<(MemberSelector, &'p Member, Option<&'p Member>)>,
     /// For a rolling restart, the members that run.
     pub(crate) running: BTreeSet<String>,
     /// For a stream from another cluster, the line that sends it.
     pub(crate) sender: Option<String>,
 }
 
-impl<'p> Seen<'p> {
+impl<'p> StepObservation<'p> {
     /// The named member, if nobody was asked.
-    fn pick(&self, pick: Pick, named: &'p Member) -> Option<&'p Member> {
+    fn pick(&self, pick: MemberSelector, named: &'p Member) -> Option<&'p Member> {
         let mut all = self.picked.iter();
         all.find(|(asked, member, _)| *asked == pick && *member == named)
             .map_or(Some(named), |(.., found)| *found)
@@ -54,16 +54,16 @@ impl<'a> Procedure<'a> {
         &self,
         step: &AutomatedStep,
         values: &Values,
-    ) -> Result<Vec<Named<'a>>, String> {
+    ) -> Result<Vec<NamedMember<'a>>, String> {
         let (mut picks, acts): (Vec<_>, Vec<_>) = self.named(step, values)?.into_iter().unzip();
-        if acts.iter().all(|act| *act == Act::Stop) {
+        if acts.iter().all(|act| *act == MemberAction::Stop) {
             let mut groups = Vec::from_iter(picks.iter().map(|(_, group, _)| *group));
             groups.retain(|group| primary_test(group).is_some());
             groups.dedup_by_key(|group| group.name.clone());
             picks.extend(
                 groups
                     .into_iter()
-                    .map(|group| (Pick::Primary, group, &group.members[0])),
+                    .map(|group| (MemberSelector::Primary, group, &group.members[0])),
             );
         }
         Ok(picks)
@@ -74,9 +74,9 @@ impl<'a> Procedure<'a> {
         &self,
         step: &AutomatedStep,
         values: &Values,
-        seen: &Seen<'a>,
+        seen: &StepObservation<'a>,
     ) -> Result<(Vec<Stage>, Option<String>), String> {
-        let acts = self.placed(step, values, seen)?;
+        let acts = self.bind_actions(step, values, seen)?;
         let left_out = |why: &str| Ok((Vec::new(), Some(format!("{why}: {}", step.title))));
         if step.effect == Effect::Restart {
             return Ok(self.restarts(&acts, &seen.running));
@@ -98,13 +98,13 @@ impl<'a> Procedure<'a> {
                 (None, None) => return Err("only `copy` runs a step with a stream".to_owned()),
             }];
         }
-        let mut planned = Step::new(action(step, &acts), lines).allowing(LONGEST);
+        let mut planned = Step::new(action(step, &acts), lines).allowing(STEP_TIMEOUT);
         // On Kubernetes, a repeated command attaches to the pod of the interrupted one.
         planned.is_attached = step.is_attached && self.on != On::K3s;
         let mut warning = None;
         if step.effect == Effect::StartClients {
             let all = step
-                .acts(values)?
+                .actions(values)?
                 .into_iter()
                 .map(|(_, name, _)| name.to_string());
             let left = Vec::from_iter(
@@ -113,11 +113,11 @@ impl<'a> Procedure<'a> {
             warning = (!left.is_empty()).then(|| {
                 format!(
                     "not started, because stopped before or unreachable: {}",
-                    few(&left)
+                    abbreviate(&left)
                 )
             });
         }
-        Ok((vec![planned.alone()], warning))
+        Ok((vec![planned.into_stage()], warning))
     }
 
     /// What a step will do, as far as that is known before the earlier ones have run.
@@ -128,12 +128,12 @@ impl<'a> Procedure<'a> {
         running: &BTreeSet<String>,
     ) -> Vec<Stage> {
         let mut acts = self
-            .placed(step, values, &Seen::default())
+            .bind_actions(step, values, &StepObservation::default())
             .unwrap_or_default();
         acts.retain(|(_, member, _)| !self.is_down(member));
         match step.effect == Effect::Restart {
             true => self.restarts(&acts, running).0,
-            false => vec![Stage::alone(action(step, &acts), Vec::new())],
+            false => vec![Stage::single_step(action(step, &acts), Vec::new())],
         }
     }
 
@@ -141,16 +141,16 @@ impl<'a> Procedure<'a> {
         &self,
         step: &AutomatedStep,
         values: &Values,
-        seen: &Seen<'a>,
+        seen: &StepObservation<'a>,
     ) -> Result<Vec<String>, String> {
         let (plan, on) = (self.plan, self.on);
-        let acts = self.placed(step, values, seen)?;
+        let acts = self.bind_actions(step, values, seen)?;
         if step.effect != Effect::Healthy {
             return Lines { plan, on }.of(step, &acts);
         }
         let mut components = BTreeSet::from_iter(acts.iter().map(|(group, ..)| &group.component));
         components.retain(|component| can_be_checked(plan, &self.down(), component));
-        let check = |component| health_check(on.target(), plan, component, When::SETTLED);
+        let check = |component| health_check(on.target(), plan, component, CheckTiming::SETTLED);
         Ok(components.into_iter().flat_map(check).collect())
     }
 
@@ -159,9 +159,9 @@ impl<'a> Procedure<'a> {
         &self,
         step: &AutomatedStep,
         values: &Values,
-    ) -> Result<Vec<(Named<'a>, Act)>, String> {
+    ) -> Result<Vec<(NamedMember<'a>, MemberAction)>, String> {
         let mut acts = Vec::new();
-        for (pick, name, act) in step.acts(values)? {
+        for (pick, name, act) in step.actions(values)? {
             let Some((group, member)) = self.plan.member(&name) else {
                 return Err(format!("the procedure names {name}, which is no member"));
             };
@@ -171,7 +171,7 @@ impl<'a> Procedure<'a> {
             } else if is_of_clients(step) {
                 self.is_down(member) || was_stopped(values, member)
             } else {
-                pick == Pick::Named && self.is_down(member) && can_spare(group)
+                pick == MemberSelector::Named && self.is_down(member) && is_skippable(group)
             };
             if !is_spared {
                 acts.push(((pick, group, member), act));
@@ -180,19 +180,24 @@ impl<'a> Procedure<'a> {
         Ok(acts)
     }
 
-    fn placed(
+    fn bind_actions(
         &self,
         step: &AutomatedStep,
         values: &Values,
-        seen: &Seen<'a>,
-    ) -> Result<Vec<Placed<'a>>, String> {
+        seen: &StepObservation<'a>,
+    ) -> Result<Vec<BoundAction<'a>>, String> {
         let mut acts = Vec::new();
         for ((pick, group, named), act) in self.named(step, values)? {
             match (seen.pick(pick, named), act) {
                 (Some(member), act) => acts.push((group, member, act)),
-                (None, _) if matches!(pick, Pick::Running | Pick::Stopped) => {}
-                (None, Act::Run(words)) if !matches!(pick, Pick::Primary | Pick::Past) => {
-                    acts.push((group, named, Act::Instead(literal(&words))));
+                (None, _) if matches!(pick, MemberSelector::Running | MemberSelector::Stopped) => {}
+                (None, MemberAction::Run(words))
+                    if !matches!(
+                        pick,
+                        MemberSelector::Primary | MemberSelector::RecoveryServer
+                    ) =>
+                {
+                    acts.push((group, named, MemberAction::Instead(literal(&words))));
                 }
                 (None, _) => {
                     let (group, cluster, on) = (&group.name, &self.plan.folder, self.on.name());
@@ -202,11 +207,11 @@ impl<'a> Procedure<'a> {
                 }
             }
         }
-        if acts.iter().all(|(_, _, act)| *act == Act::Stop) {
+        if acts.iter().all(|(_, _, act)| *act == MemberAction::Stop) {
             // The primary stops last, or a replica would be promoted.
             acts.sort_by_key(|&(group, member, _)| {
                 primary_test(group).is_some()
-                    && seen.pick(Pick::Primary, &group.members[0]) == Some(member)
+                    && seen.pick(MemberSelector::Primary, &group.members[0]) == Some(member)
             });
         }
         Ok(acts)
@@ -215,7 +220,7 @@ impl<'a> Procedure<'a> {
     /// The rolling restart of the instances of services among these members. One that somebody has stopped stays so.
     fn restarts(
         &self,
-        members: &[Placed<'_>],
+        members: &[BoundAction<'_>],
         running: &BTreeSet<String>,
     ) -> (Vec<Stage>, Option<String>) {
         let plan = self.plan;
@@ -225,10 +230,10 @@ impl<'a> Procedure<'a> {
             .filter(|(group, ..)| group.connections.is_some() && group.kind == Kind::Service);
         let (running, stopped): (Vec<_>, Vec<_>) =
             instances.partition(|(_, member, _)| running.contains(member.name.as_str()));
-        let stages = plan.order.iter().flat_map(|turn| {
+        let stages = plan.order.iter().flat_map(|start_step| {
             let own = running
                 .iter()
-                .filter(|(group, ..)| group.component == turn.component);
+                .filter(|(group, ..)| group.component == start_step.component);
             let own = own.map(|&&(workload, member, _)| Restart {
                 workload,
                 member,
@@ -237,7 +242,7 @@ impl<'a> Procedure<'a> {
             });
             let rolling = RollingRestart {
                 runtime: &*runtime,
-                component: &turn.component,
+                component: &start_step.component,
                 leaders: &BTreeSet::new(),
                 waivers: Waivers::default(),
             };
@@ -251,7 +256,7 @@ impl<'a> Procedure<'a> {
         let stopped = Vec::from_iter(stopped.iter().map(|(_, member, _)| member.name.as_str()));
         let warning = format!(
             "not restarted, because stopped or unreachable: {}",
-            few(&stopped)
+            abbreviate(&stopped)
         );
         (stages, (!stopped.is_empty()).then_some(warning))
     }
@@ -266,7 +271,7 @@ pub(crate) fn label(step: &AutomatedStep) -> String {
     Step::new(action(step, &[]), Vec::new()).label()
 }
 
-fn action(step: &AutomatedStep, acts: &[Placed<'_>]) -> Action {
+fn action(step: &AutomatedStep, acts: &[BoundAction<'_>]) -> Action {
     let kind = match step.effect {
         Effect::Check => StepKind::Check,
         Effect::Wait | Effect::Healthy => StepKind::Wait,
@@ -275,7 +280,7 @@ fn action(step: &AutomatedStep, acts: &[Placed<'_>]) -> Action {
         Effect::Change
         | Effect::StopClients
         | Effect::StartClients
-        | Effect::Try
+        | Effect::Trial
         | Effect::Stream
         | Effect::SetUp
         | Effect::Deploy
@@ -284,11 +289,14 @@ fn action(step: &AutomatedStep, acts: &[Placed<'_>]) -> Action {
     let (mut stops, mut starts) = (Vec::new(), Vec::new());
     for (group, member, act) in acts {
         let member = Subject::of(group, member);
-        if matches!(act, Act::Stop | Act::Erase | Act::Restart) {
+        if matches!(
+            act,
+            MemberAction::Stop | MemberAction::Erase | MemberAction::Restart
+        ) {
             starts.retain(|started| *started != member);
             stops.push(member.clone());
         }
-        if matches!(act, Act::Start | Act::Restart) {
+        if matches!(act, MemberAction::Start | MemberAction::Restart) {
             starts.push(member);
         }
     }

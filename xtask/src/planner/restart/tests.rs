@@ -155,7 +155,7 @@ fn an_instance_is_drained_for_every_reason_and_only_a_release_is_rolled_back() {
 fn each_edge_reloads_once_to_drain_a_batch_and_once_to_end_that() {
     let hosts = ["a", "b", "c", "d", "e", "f", "g", "h"];
     let hosts = Vec::from_iter(hosts.into_iter().zip(11..));
-    let description = crate::fixture::template::placed(&hosts, 1);
+    let description = crate::fixture::template::on_hosts(&hosts, 1);
     let web = Case {
         group: "web",
         leaders: &[],

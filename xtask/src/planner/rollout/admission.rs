@@ -15,7 +15,7 @@ impl<'a> Planner<'a> {
         // Each pass of a move is admitted by itself.
         let has_passes =
             !self.pass.places_members() && !placement::passes(self.plan, observed).is_empty();
-        let with_members = self.extent == Extent::Whole && !has_passes;
+        let with_members = self.extent == Extent::Full && !has_passes;
         self.admission(observed).admit(observed, with_members)
     }
 
@@ -24,13 +24,13 @@ impl<'a> Planner<'a> {
         let hosts = observed.hosts.iter();
         let broken = hosts.filter(|(_, facts)| facts.broken().next().is_some());
         let compose = broken.map(|(host, _)| (host.clone(), compose_file(self.compiled, host)));
-        let resumes = self.starts_empty && self.extent == Extent::Whole;
+        let resumes = self.starts_empty && self.extent == Extent::Full;
         Admission {
             plan: self.plan,
             record: &self.compiled.record,
             images: self.images,
             secrets: self.secrets,
-            without: self.without,
+            down_hosts: self.without,
             waivers: self.waivers.and(resumes.then_some(Exception::EmptyStart)),
             starts_empty: self.starts_empty,
             lists: lists.map(|list| (&list.group.name, list.joining)).collect(),

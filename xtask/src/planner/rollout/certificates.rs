@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use lurus_spec::literal::Name;
 use lurus_spec::plan::{Content, Cost, Member, Plan, Tls, Workload};
 use lurus_spec::targets::hosts::Hosts;
-use lurus_spec::targets::{Holder, holders};
+use lurus_spec::targets::{CertificateHolder, holders};
 
 use super::FactsByHost;
 use crate::backend::served_certificates;
@@ -27,7 +27,7 @@ fn is_renewed(secrets: &HostSecrets, facts: &HostFacts, member: &Member) -> bool
 /// The running members that get a new certificate, in the order in which they would try it; and whether the first has begun to.
 fn candidates<'a>(
     plan: &'a Plan,
-    holders: &'a [Holder<'a>],
+    holders: &'a [CertificateHolder<'a>],
     observed: &Observed,
     secrets: &LocalSecrets,
 ) -> (Vec<Canary<'a>>, bool) {
@@ -36,7 +36,7 @@ fn candidates<'a>(
         let (host, name) = (member.host.as_str(), member.name.as_str());
         observed.hosts.get(host).is_some_and(|facts| {
             facts.runs(name)
-                && facts.elsewhere.is_empty()
+                && facts.foreign_containers.is_empty()
                 && is_renewed(secrets.of(host), facts, member)
         })
     });
@@ -156,7 +156,7 @@ mod tests {
         let found = |secrets: HostSecrets| {
             (
                 renewals(&secrets, &facts, workload, member),
-                secrets.has_other_authority(&facts),
+                secrets.has_other_ca(&facts),
             )
         };
         assert_eq!(found(here("old", "old")), (Vec::new(), false));

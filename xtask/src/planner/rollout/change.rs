@@ -11,11 +11,11 @@ use lurus_spec::targets::Target as _;
 use lurus_spec::targets::hosts::Hosts;
 
 use super::Planner;
-use super::compare::{Differences, place};
+use super::compare::{Differences, hosts_prefix};
 use super::empty_members;
 use super::member_lists::ListChange;
-use super::membership_steps::Turnover;
-use crate::changes::phases::{SetUp, Turn, Update, Work};
+use super::membership_steps::MembershipChange;
+use crate::changes::phases::{SetUp, Update, UpdateStep, Work};
 use crate::changes::relocated::relocations;
 use crate::changes::{Stale, forced_restarts, order};
 use crate::observe::departures::Departures;
@@ -23,7 +23,7 @@ use crate::observe::former_hosts;
 use crate::observe::hosts::Observed;
 use crate::planner::rollout::{FactsByHost, certificates};
 use crate::safety::admission;
-use crate::safety::members::must_keep_serving;
+use crate::safety::members::ensure_serving;
 use crate::system::outcome::Failure;
 
 #[derive(Default)]
@@ -34,7 +34,7 @@ pub(crate) struct Change<'p> {
     /// The notes on what the operator has waived.
     pub(crate) waived: Vec<String>,
     /// The hosts that get files.
-    pub(crate) concerned: BTreeSet<String>,
+    pub(crate) affected_hosts: BTreeSet<String>,
     /// The running members that restart.
     pub(crate) restarted: BTreeSet<String>,
     /// Those that are recreated although their containers are as described.
@@ -61,7 +61,7 @@ impl Change<'_> {
     }
 
     /// All descriptions that the hosts may run with.
-    pub(crate) fn earlier(&self) -> impl Iterator<Item = &Record> + Clone {
+    pub(crate) fn previous_records(&self) -> impl Iterator<Item = &Record> + Clone {
         self.attempts.iter().chain([&self.before])
     }
 
@@ -76,7 +76,7 @@ impl Planner<'_> {
         observed: &Observed,
         differences: &Differences,
     ) -> Result<Change<'_>, Failure> {
-        let (hosts, place) = (&observed.by_name(), place(self.compiled));
+        let (hosts, place) = (&observed.by_name(), hosts_prefix(self.compiled));
         let Differences {
             comparison,
             compose,
@@ -97,11 +97,11 @@ impl Planner<'_> {
                 .collect(),
             ..Change::default()
         };
-        let outages = must_keep_serving(self.plan, observed, &change.departures, self.waivers)?;
+        let outages = ensure_serving(self.plan, observed, &change.departures, self.waivers)?;
         change.waived.extend(outages);
         self.force(hosts, &mut change);
         change.forced.extend(self.unmigrated(hosts, differences));
-        let turnover = Turnover {
+        let turnover = MembershipChange {
             plan: self.plan,
             observed,
             departures: &change.departures,
@@ -117,11 +117,11 @@ impl Planner<'_> {
             &stale,
             is_absent,
         );
-        admission::must_keep_addresses(self.plan, &change.work.readdressed)?;
+        admission::ensure_same_addresses(self.plan, &change.work.readdressed)?;
         skip_finished_exchanges(&mut change, &done);
-        let turns = change.work.turns.iter_mut();
-        for turn in turns.filter(|turn| turn.update == Update::Restart) {
-            for (host, members) in &mut turn.hosts {
+        let batches = change.work.batches.iter_mut();
+        for batch in batches.filter(|batch| batch.update == Update::Restart) {
+            for (host, members) in &mut batch.hosts {
                 change
                     .resumed
                     .extend(members.extract_if(.., |member| done.contains(member)));
@@ -133,7 +133,7 @@ impl Planner<'_> {
                         .cloned(),
                 );
             }
-            turn.hosts.retain(|(_, members)| !members.is_empty());
+            batch.hosts.retain(|(_, members)| !members.is_empty());
         }
         let changed = comparison
             .diffs
@@ -146,14 +146,14 @@ impl Planner<'_> {
             .chain(unsettled.map(|(host, _)| *host))
             .chain(self.with_outdated_placement(observed));
         change
-            .concerned
+            .affected_hosts
             .extend(concerned.map(str::to_owned).chain(stale.keys().cloned()));
         change
-            .concerned
+            .affected_hosts
             .retain(|host| hosts.contains_key(host.as_str()));
         change
             .resumed
-            .extend(self.started_before(hosts, &stale, &mut change.work.turns));
+            .extend(self.started_before(hosts, &stale, &mut change.work.batches));
         repair_systems(hosts, &mut change);
         Ok(change)
     }
@@ -193,17 +193,17 @@ impl Planner<'_> {
                 healing.contains(&workload.component) && matches!(workload.kind, Kind::Task { .. });
             let has_old_ca = facts.has_missed_rotation
                 && workload.tls.is_some()
-                && self.secrets.of(host).has_other_authority(facts);
+                && self.secrets.of(host).has_other_ca(facts);
             let mut is_forced = heals
                 || has_old_ca
-                || facts.elsewhere.contains(name)
+                || facts.foreign_containers.contains(name)
                 || settings.any(|steps| steps.renews);
             let renewals = certificates::renewals(self.secrets.of(host), facts, workload, member);
             for cost in renewals
                 .into_iter()
                 .filter(|_| facts.runs(name) && !has_old_ca)
             {
-                change.concerned.insert(host.to_owned());
+                change.affected_hosts.insert(host.to_owned());
                 if let Cost::Reload(how) = &cost {
                     change
                         .reloads
@@ -249,7 +249,7 @@ impl Planner<'_> {
             }
             let has_new_secret = new_secrets.contains_key(name);
             change
-                .concerned
+                .affected_hosts
                 .extend(has_new_secret.then(|| host.to_owned()));
             let is_renewed = facts.renewed.contains(name) && !was_other;
             // The container of a task with dependencies does not show which of the two definitions it was made from.
@@ -304,7 +304,7 @@ impl Planner<'_> {
         &'p self,
         hosts: &FactsByHost<'_>,
         stale: &Stale,
-        turns: &mut Vec<Turn<'p>>,
+        batches: &mut Vec<UpdateStep<'p>>,
     ) -> BTreeSet<String> {
         let left = self.plan.members().filter(|(workload, member)| {
             let (host, name) = (member.host.as_str(), member.name.as_str());
@@ -324,10 +324,13 @@ impl Planner<'_> {
                 .position(|turn| &turn.component == component)
         };
         for component in components {
-            if !turns.iter().any(|turn| turn.is(Update::Restart, component)) {
-                let is_later = |turn: &Turn<'_>| place(turn.component) > place(component);
-                let at = turns.iter().position(is_later).unwrap_or(turns.len());
-                turns.insert(at, Turn::new(component, Update::Restart));
+            if !batches
+                .iter()
+                .any(|turn| turn.is(Update::Restart, component))
+            {
+                let is_later = |turn: &UpdateStep<'_>| place(turn.component) > place(component);
+                let at = batches.iter().position(is_later).unwrap_or(batches.len());
+                batches.insert(at, UpdateStep::new(component, Update::Restart));
             }
         }
         members
@@ -338,21 +341,21 @@ impl Planner<'_> {
 /// would need a healthy component, whose missing members only that start brings back.
 fn skip_finished_exchanges(change: &mut Change<'_>, done: &BTreeSet<String>) {
     let mut awaited = BTreeSet::new();
-    let turns = &mut change.work.turns;
-    for turn in turns
+    let batches = &mut change.work.batches;
+    for batch in batches
         .iter_mut()
-        .filter(|turn| turn.update == Update::Exchange)
+        .filter(|batch| batch.update == Update::Exchange)
     {
-        let finished = turn.hosts.extract_if(.., |(_, members)| {
+        let finished = batch.hosts.extract_if(.., |(_, members)| {
             members.iter().all(|member| done.contains(member))
         });
         for (_, members) in finished {
             change.resumed.extend(members);
-            awaited.insert(turn.component);
+            awaited.insert(batch.component);
         }
     }
-    start_after_exchange(turns, |name| awaited.contains(name));
-    turns.retain(|turn| turn.update != Update::Exchange || !turn.hosts.is_empty());
+    start_after_exchange(batches, |name| awaited.contains(name));
+    batches.retain(|batch| batch.update != Update::Exchange || !batch.hosts.is_empty());
 }
 
 /// Adds the set-up of hosts whose systems have drifted.
@@ -363,7 +366,7 @@ fn repair_systems(hosts: &FactsByHost<'_>, change: &mut Change<'_>) {
     });
     let hosts = Vec::from_iter(drifted.map(|(host, _)| (*host).to_owned()));
     if !hosts.is_empty() {
-        change.concerned.extend(hosts.iter().cloned());
+        change.affected_hosts.extend(hosts.iter().cloned());
         let set_up = SetUp {
             hosts,
             has_firewall: true,
@@ -373,14 +376,19 @@ fn repair_systems(hosts: &FactsByHost<'_>, change: &mut Change<'_>) {
 }
 
 /// Gives a component with new members a restart, in which they join, even if all of them take the places of others.
-pub(super) fn start_after_exchange(turns: &mut Vec<Turn<'_>>, has_new: impl Fn(&Name) -> bool) {
-    for at in (0..turns.len()).rev() {
-        let component = turns[at].component;
-        if turns[at].update == Update::Exchange
+pub(super) fn start_after_exchange(
+    batches: &mut Vec<UpdateStep<'_>>,
+    has_new: impl Fn(&Name) -> bool,
+) {
+    for at in (0..batches.len()).rev() {
+        let component = batches[at].component;
+        if batches[at].update == Update::Exchange
             && has_new(component)
-            && !turns.iter().any(|turn| turn.is(Update::Restart, component))
+            && !batches
+                .iter()
+                .any(|batch| batch.is(Update::Restart, component))
         {
-            turns.insert(at + 1, Turn::new(component, Update::Restart));
+            batches.insert(at + 1, UpdateStep::new(component, Update::Restart));
         }
     }
 }

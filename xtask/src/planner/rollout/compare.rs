@@ -11,12 +11,12 @@ use lurus_spec::settings::{NAME, Record};
 use lurus_spec::targets::compose::{ComposeFile, ComposeService, is_compose_file};
 use lurus_spec::targets::hosts::Hosts;
 
-use crate::changes::{Compose, by_hand, by_program, compose_files};
+use crate::changes::{Compose, automatic_steps, compose_files, manual_steps};
 use crate::observe::facts::{COMPOSE, HostFacts};
 use crate::observe::former_hosts::with_aliases;
 use crate::observe::hosts::Observed;
 use crate::repo::description::Description;
-use crate::repo::sync::{Before, Comparison};
+use crate::repo::sync::{Baseline, Comparison};
 use crate::system::outcome::Failure;
 
 /// All that a plan needs of the files, read and compared once. It depends only on each host's `runs`, `attempts`, `applied` and mark `first`,
@@ -39,7 +39,7 @@ impl Differences {
         let compiled = &description.compiled[0];
         let mut comparison = compare(description, observed, false)?;
         let mut compose = compose_files(description, &compiled.tree, &comparison);
-        let manual = by_hand(description, &compose, &comparison, &place(compiled));
+        let manual = manual_steps(description, &compose, &comparison, &hosts_prefix(compiled));
         let unfinished = observed
             .hosts
             .iter()
@@ -57,7 +57,7 @@ impl Differences {
         let before = comparison.before(&format!("{}/{NAME}", compiled.name));
         let before = Record::parse(&before.unwrap_or_default());
         Ok(Self {
-            settings: by_program(&comparison, &place(compiled)),
+            settings: automatic_steps(&comparison, &hosts_prefix(compiled)),
             comparison,
             compose,
             manual,
@@ -69,7 +69,7 @@ impl Differences {
 
 /// Whether an unfinished rollout has installed another version of a file than today's.
 fn has_other_attempts(compiled: &Compiled, observed: &Observed) -> bool {
-    let place = place(compiled);
+    let place = hosts_prefix(compiled);
     compiled.tree.iter().any(|(path, today)| {
         let inside = path.as_str().strip_prefix(&place);
         let Some((host, inside)) = inside.and_then(|path| path.split_once('/')) else {
@@ -85,13 +85,13 @@ fn has_other_attempts(compiled: &Compiled, observed: &Observed) -> bool {
 }
 
 /// The beginning of the paths of the hosts' files.
-pub(super) fn place(compiled: &Compiled) -> String {
+pub(super) fn hosts_prefix(compiled: &Compiled) -> String {
     format!("{}/{}/", compiled.name, Hosts.name())
 }
 
 /// Today's Compose file of a host.
 pub(super) fn compose_file(compiled: &Compiled, host: &str) -> ComposeFile {
-    let path = TreePath::new(&format!("{}{host}/{COMPOSE}", place(compiled)));
+    let path = TreePath::new(&format!("{}{host}/{COMPOSE}", hosts_prefix(compiled)));
     let file = path.ok().and_then(|path| compiled.tree.get(&path));
     file.and_then(|file| ComposeFile::read(&file.text).ok())
         .unwrap_or_default()
@@ -105,7 +105,7 @@ pub(crate) fn compare(
     with_attempts: bool,
 ) -> Result<Comparison, Failure> {
     let (compiled, hosts) = (&description.compiled[0], &observed.hosts);
-    let (tree, place) = (&compiled.tree, place(compiled));
+    let (tree, place) = (&compiled.tree, hosts_prefix(compiled));
     let record = format!("{}/{NAME}", compiled.name);
     let mut files = Vec::new();
     for (path, file) in tree.iter() {
@@ -123,7 +123,7 @@ pub(crate) fn compare(
         }
     }
     if let (Some(text), Ok(path)) = (settings(compiled, hosts), TreePath::new(&record)) {
-        let text = with_aliases(&text, &observed.former);
+        let text = with_aliases(&text, &observed.former_hosts);
         files.push((path, text.into_bytes(), false));
     }
     for (host, facts) in hosts {
@@ -152,7 +152,7 @@ pub(crate) fn compare(
             files.push((path, text.as_bytes().to_vec(), executable));
         }
     }
-    Ok(Before::committed(files).compare(tree, &description.scope, false)?)
+    Ok(Baseline::committed(files).compare(tree, &description.scope, false)?)
 }
 
 /// The settings that the hosts were described with. If somebody has copied the files in another way, they are not there, and those

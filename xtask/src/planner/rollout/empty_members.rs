@@ -19,7 +19,7 @@ pub(crate) fn is_blank(hosts: &FactsByHost<'_>, workload: &Workload, member: &Me
         .any(|made| made.container.service == name);
     let running = workload.members.iter().filter(|other| runs(hosts, other));
     // A Docker that does not answer lists no volumes either.
-    let is_known = facts.has_engine || facts.described.services.is_empty();
+    let is_known = facts.has_docker || facts.described.services.is_empty();
     is_known
         && !workload.volumes.is_empty()
         && !has_container

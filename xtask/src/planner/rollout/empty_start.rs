@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use lurus_spec::literal::Name;
 use lurus_spec::plan::automation::{Effect, Values};
-use lurus_spec::plan::{Act, Kind, Member, Plan, Workload};
+use lurus_spec::plan::{Kind, Member, MemberAction, Plan, Workload};
 use lurus_spec::targets::Target as _;
 use lurus_spec::targets::hosts::{Hosts, quoted};
 
@@ -20,7 +20,7 @@ use crate::system::target::On;
 pub(super) struct EmptyStart<'p> {
     store: Name,
     /// The component with its backups.
-    keeper: &'p Name,
+    backup_component: &'p Name,
     clients: Vec<(&'p Workload, &'p Member)>,
     guard: Journal,
     /// The lines that leave the guard on the hosts.
@@ -30,7 +30,7 @@ pub(super) struct EmptyStart<'p> {
 impl<'p> Planner<'p> {
     /// Those of this rollout, and those of an earlier one that still wait for their restores.
     pub(super) fn empty_starts(&self, observed: &Observed) -> Vec<EmptyStart<'p>> {
-        if !self.starts_empty || self.extent != Extent::Whole {
+        if !self.starts_empty || self.extent != Extent::Full {
             return Vec::new();
         }
         // The admission has refused journals that cannot be read.
@@ -49,14 +49,14 @@ impl<'p> EmptyStart<'p> {
     fn of(plan: &'p Plan, store: &str, observed: &Observed, journals: &Journals) -> Option<Self> {
         let all = plan.automations();
         let mut restores = all.filter(|(_, one)| one.verb == "restore" && one.subject == store);
-        let (keeper, stop) = restores.find_map(|(keeper, restore)| {
+        let (backup_component, stop) = restores.find_map(|(backup_component, restore)| {
             let mut steps = restore.steps.iter();
             Some((
-                keeper,
+                backup_component,
                 steps.find(|step| step.effect == Effect::StopClients)?,
             ))
         })?;
-        let acts = stop.acts(&Values::new()).ok()?;
+        let acts = stop.actions(&Values::new()).ok()?;
         let clients = Vec::from_iter(acts.iter().filter_map(|(_, name, _)| plan.member(name)));
         let names = Vec::from_iter(clients.iter().map(|(_, one)| one.name.as_str()));
 
@@ -76,7 +76,7 @@ impl<'p> EmptyStart<'p> {
         let lines = hosts.map(|host| format!("{print} | {}", journals.line(host, "abandon")));
         Some(Self {
             store: store.parse().ok()?,
-            keeper,
+            backup_component,
             clients,
             lines: lines.collect(),
             guard,
@@ -86,7 +86,7 @@ impl<'p> EmptyStart<'p> {
     pub(super) fn stages(&self, plan: &Plan, observed: &Observed) -> [Stage; 2] {
         let store = self.store.to_string();
         let action = Action::AwaitRestore(store.clone(), self.guard.json());
-        let mut guard = Stage::alone(action, self.lines.clone());
+        let mut guard = Stage::single_step(action, self.lines.clone());
         guard.notes.push(format!(
             "this rollout starts only what the restore needs: then run `{}`, and roll out again",
             self.guard.command
@@ -97,7 +97,7 @@ impl<'p> EmptyStart<'p> {
             let host = member.host.as_str();
             if group.kind == Kind::Service && observed.runs(member) {
                 stopped.push(Subject::of(group, member));
-                lines.extend(Hosts.command(plan, member, &Act::Stop));
+                lines.extend(Hosts.command(plan, member, &MemberAction::Stop));
             } else if matches!(group.kind, Kind::Scheduled(_)) && observed.hosts.contains_key(host)
             {
                 lines.extend(Hosts::hold_timers_of(plan, host, [member].into_iter()));
@@ -106,19 +106,20 @@ impl<'p> EmptyStart<'p> {
         let groups = self.clients.iter();
         let time = groups.map(|(group, _)| restart_time(group, None)).sum();
         let stop = Step::new(Action::StopClients(store, stopped), lines).allowing(time);
-        [guard, stop.alone()]
+        [guard, stop.into_stage()]
     }
 }
 
 /// The components that the restores need: the stores, their backups, and what these start after, except the services of the stores.
 pub(super) fn needed<'p>(plan: &'p Plan, starts: &[EmptyStart<'p>]) -> BTreeSet<&'p Name> {
     let mut needed = BTreeSet::new();
-    for turn in plan.order.iter().rev() {
-        let name = &turn.component;
-        let is_named = |start: &EmptyStart<'_>| start.store == *name || start.keeper == name;
+    for start_step in plan.order.iter().rev() {
+        let name = &start_step.component;
+        let is_named =
+            |start: &EmptyStart<'_>| start.store == *name || start.backup_component == name;
         if needed.contains(name) || starts.iter().any(is_named) {
             needed.insert(name);
-            needed.extend(&turn.after);
+            needed.extend(&start_step.after);
         }
     }
     for (group, _) in starts.iter().flat_map(|start| &start.clients) {

@@ -1,6 +1,6 @@
 //! The first run of a new scheduled task whose result `status` expects. Otherwise a new store would have no backup for hours.
 
-use lurus_spec::plan::{Act, Kind, Plan, Workload};
+use lurus_spec::plan::{Kind, MemberAction, Plan, Workload};
 use lurus_spec::targets::Target as _;
 use lurus_spec::targets::hosts::{Hosts, quoted};
 
@@ -38,11 +38,11 @@ fn first_run(plan: &Plan, task: &Workload) -> Option<Stage> {
     };
     let comparison = plan.comparisons.get(&task.component)?.first()?;
     let (_, asked) = plan.member(comparison.members.first()?)?;
-    let compare = Hosts.command(plan, asked, &Act::Run(comparison.command.clone()))?;
-    let run = Hosts.command(plan, task.members.first()?, &Act::Repeat)?;
+    let compare = Hosts.command(plan, asked, &MemberAction::Run(comparison.command.clone()))?;
+    let run = Hosts.command(plan, task.members.first()?, &MemberAction::Repeat)?;
     let step = Step::new(
         Action::FirstRun(task.name.to_string(), missed.to_string()),
         vec![quoted(&["if_prints", missed, &compare, &run])],
     );
-    Some(step.allowing(runs.longest.as_secs()).alone())
+    Some(step.allowing(runs.timeout.as_secs()).into_stage())
 }

@@ -10,19 +10,19 @@ use lurus_spec::targets::hosts::{Hosts, quoted};
 use super::Planner;
 use super::change::Change;
 use crate::backend::drain;
-use crate::backend::runtime::serves;
+use crate::backend::runtime::wait_serving;
 use crate::observe::hosts::Observed;
 use crate::observe::skipped_hosts;
 use crate::step::{Action, Stage, Step};
 use crate::system::remote::Root;
 
 impl Planner<'_> {
-    pub(super) fn is_left_out(&self, member: &Member) -> bool {
+    pub(super) fn is_skipped(&self, member: &Member) -> bool {
         self.without.iter().any(|host| host == member.host.as_str())
     }
 
     /// Takes out the instances that miss a release, and those that are in `drained` already.
-    pub(super) fn keep_out(&self, change: &Change<'_>, drained: &BTreeSet<String>) -> Stage {
+    pub(super) fn keep_drained(&self, change: &Change<'_>, drained: &BTreeSet<String>) -> Stage {
         let is_released = |group: &Workload| {
             group.members.iter().any(|one| {
                 change.restarted.contains(one.name.as_str())
@@ -30,11 +30,11 @@ impl Planner<'_> {
             })
         };
         let behind = self.plan.members().filter(|(group, one)| {
-            self.is_left_out(one)
+            self.is_skipped(one)
                 && drain::is_routed(self.plan, group)
                 && (is_released(group) || drained.contains(one.name.as_str()))
         });
-        drain::keep_out(
+        drain::keep_drained(
             &Hosts,
             self.plan,
             &Vec::from_iter(behind.map(|(_, one)| one)),
@@ -43,47 +43,48 @@ impl Planner<'_> {
     }
 
     /// A load balancer that restarts forgets what it has drained.
-    pub(super) fn keep_out_again(&self, observed: &Observed, change: &Change<'_>) -> Stage {
+    pub(super) fn redrain(&self, observed: &Observed, change: &Change<'_>) -> Stage {
         let mut members = self.plan.members();
         match members.any(|(group, one)| {
             group.draining.is_some() && change.restarted.contains(one.name.as_str())
         }) {
-            true => self.keep_out(change, &observed.drained),
+            true => self.keep_drained(change, &observed.drained),
             false => Stage::default(),
         }
     }
 
     /// Puts back what an interrupted command has left drained, once it is ready, and clears the marks of instances that are gone.
-    pub(super) fn put_back(&self, observed: &Observed, change: &Change<'_>) -> Stage {
-        let gone = change
+    pub(super) fn undrain(&self, observed: &Observed, change: &Change<'_>) -> Stage {
+        let removed = change
             .departures
             .early
             .iter()
             .filter(|one| one.successor.is_none() && drain::is_server(self.plan, one.workload));
         let drained = observed.drained.iter().filter_map(|name| name.parse().ok());
         let mut servers: BTreeSet<Name> = drained
-            .chain(gone.map(|one| one.member.name.clone()))
+            .chain(removed.map(|one| one.member.name.clone()))
             .collect();
         servers.retain(|name| {
             self.plan
                 .member(name)
-                .is_none_or(|(_, one)| !self.is_left_out(one))
+                .is_none_or(|(_, one)| !self.is_skipped(one))
         });
         let members = servers.iter().filter_map(|name| self.plan.member(name));
-        let ready = members.filter_map(|(group, one)| serves(self.plan, group, one, self.patience));
-        let lines = ready.chain(drain::put_back_by_name(
+        let ready =
+            members.filter_map(|(group, one)| wait_serving(self.plan, group, one, self.timeout));
+        let lines = ready.chain(drain::undrain_by_name(
             &Hosts,
             self.plan,
             &servers,
             self.without,
         ));
         let names = Vec::from_iter(servers.iter().map(Name::to_string));
-        Stage::alone(Action::EndDrain(names), lines.collect())
+        Stage::single_step(Action::EndDrain(names), lines.collect())
     }
 
     /// The next rollout may read the deployed settings from any host, also from one whose files stay as they are.
     pub(super) fn share_settings(&self, observed: &Observed, change: &Change<'_>) -> Stage {
-        if change.concerned.is_empty() {
+        if change.affected_hosts.is_empty() {
             return Stage::default();
         }
         let mut outdated = observed.settings();
@@ -93,7 +94,7 @@ impl Planner<'_> {
                 .is_empty()
         });
         let behind = observed.hosts.iter().filter(|(host, facts)| {
-            !change.concerned.contains(*host)
+            !change.affected_hosts.contains(*host)
                 && facts.settings.iter().any(|text| outdated.contains(text))
         });
         let (state, home) = (Hosts::state_folder(self.plan), Hosts::folder(self.plan));
@@ -126,6 +127,6 @@ impl Planner<'_> {
                 lines.push(Root(host).run(&["rm", "-f", &skipped_hosts::path(self.plan, other)]));
             }
         }
-        Stage::alone(Action::NoteCaughtUp, lines)
+        Stage::single_step(Action::NoteCaughtUp, lines)
     }
 }

@@ -1,7 +1,7 @@
 //! The steps that make a store's own member list agree with the description, from whatever it is.
 
-use lurus_spec::plan::member_list::{Listed, MemberList};
-use lurus_spec::plan::{Act, Member, Order, Plan, Text, Workload};
+use lurus_spec::plan::member_list::{ListedMember, MemberList};
+use lurus_spec::plan::{Member, MemberAction, MemberCommand, Plan, Text, Workload};
 use lurus_spec::targets::Target as _;
 use lurus_spec::targets::hosts::{Hosts, quoted};
 
@@ -17,14 +17,14 @@ pub(crate) struct ListChange<'p> {
     pub(crate) group: &'p Workload,
     commands: &'p MemberList,
     /// A running member that stays, and gets the commands.
-    keeper: &'p Member,
-    staying: Vec<&'p Member>,
+    surviving_member: &'p Member,
+    remaining: Vec<&'p Member>,
     /// The entries to remove, those of dead members first, each with the member that it stands for.
-    strays: Vec<(Listed, Instance)>,
+    strays: Vec<(ListedMember, Instance)>,
     /// The members that start empty, in this order.
     pub(crate) joining: Vec<&'p Member>,
     /// The entry of a sole member that has moved with its volume.
-    moved: Option<Listed>,
+    moved: Option<ListedMember>,
 }
 
 impl<'p> ListChange<'p> {
@@ -48,8 +48,8 @@ impl<'p> ListChange<'p> {
                 plan,
                 group,
                 commands,
-                keeper: member,
-                staying: Vec::new(),
+                surviving_member: member,
+                remaining: Vec::new(),
                 strays: Vec::new(),
                 joining: Vec::new(),
                 moved,
@@ -67,17 +67,17 @@ impl<'p> ListChange<'p> {
                         && (was_joining || !observed.has_volumes(group, member))
                 })
         };
-        let stays = |entry: &Listed, member: &Member| {
+        let stays = |entry: &ListedMember, member: &Member| {
             entry.votes && is_of(entry, member) && !is_lost(member)
         };
-        let (staying, mut joining): (Vec<_>, Vec<_>) = group
+        let (remaining, mut joining): (Vec<_>, Vec<_>) = group
             .members
             .iter()
             .partition(|member| list.iter().any(|entry| stays(entry, member)));
         joining.retain(|member| observed.hosts.contains_key(member.host.as_str()));
         let strays = list
             .iter()
-            .filter(|entry| !staying.iter().any(|member| stays(entry, member)));
+            .filter(|entry| !remaining.iter().any(|member| stays(entry, member)));
         let mut strays =
             Vec::from_iter(strays.map(|entry| (entry.clone(), observed.instance_of(entry))));
         strays.sort_by_key(|(_, one)| {
@@ -85,7 +85,7 @@ impl<'p> ListChange<'p> {
                 .machine(&one.host)
                 .is_some_and(|facts| facts.runs(&one.member))
         });
-        let keeper = staying
+        let surviving_member = remaining
             .iter()
             .copied()
             .find(|member| observed.is_ready(member))?;
@@ -93,8 +93,8 @@ impl<'p> ListChange<'p> {
             plan,
             group,
             commands,
-            keeper,
-            staying,
+            surviving_member,
+            remaining,
             strays,
             joining,
             moved: None,
@@ -108,7 +108,7 @@ impl<'p> ListChange<'p> {
     /// Members leave the list before they stop, so that they never count as failed.
     pub(crate) fn removals(&self) -> impl Iterator<Item = Stage> {
         self.strays.iter().map(|(entry, instance)| {
-            Stage::alone(
+            Stage::single_step(
                 Action::Leave(
                     Subject::new(self.group, instance.clone()),
                     label(entry).to_string(),
@@ -130,14 +130,15 @@ impl<'p> ListChange<'p> {
             member.host.as_str(),
             member.name.as_str(),
         );
-        let peers = self.staying.iter().chain(&self.joining[..=place]);
+        let peers = self.remaining.iter().chain(&self.joining[..=place]);
         let peers =
             Vec::from_iter(peers.map(|peer| commands.entries[&peer.name].peer.as_str())).join(",");
         let first_start = commands
             .first_start
             .iter()
             .map(|word| Text::from(word.replace(MemberList::PEERS, &peers)));
-        let first_start = Hosts.command(plan, member, &Act::Instead(first_start.collect()))?;
+        let first_start =
+            Hosts.command(plan, member, &MemberAction::Instead(first_start.collect()))?;
         let (entry, project) = (&commands.entries[&member.name], plan.identity().project());
         let mark = format!(
             "{}/{}",
@@ -152,7 +153,7 @@ impl<'p> ListChange<'p> {
         );
         let lines = vec![
             quoted(&["once", &project, host, name]),
-            Hosts.command(plan, member, &Act::Erase)?,
+            Hosts.command(plan, member, &MemberAction::Erase)?,
             Root(host).run(&["rm", "-f", &mark]),
             quoted(&["ordered", &admit]),
             quoted(&["once", &project, host, name, commands.joined, &first_start]),
@@ -164,13 +165,13 @@ impl<'p> ListChange<'p> {
     }
 
     pub(crate) fn readdress(&self) -> Option<Stage> {
-        let (entry, name) = (self.moved.as_ref()?, &self.keeper.name);
-        let words = self.commands.entries[name]
+        let (entry, name) = (self.moved.as_ref()?, &self.surviving_member.name);
+        let args = self.commands.entries[name]
             .readdress
             .iter()
-            .map(|word| word.replace(Order::FOUND, &entry.id));
-        let line = quoted(&["ordered", &self.line(&Vec::from_iter(words))]);
-        Some(Stage::alone(
+            .map(|word| word.replace(MemberCommand::FOUND, &entry.id));
+        let line = quoted(&["ordered", &self.line(&Vec::from_iter(args))]);
+        Some(Stage::single_step(
             Action::Readdress(name.to_string()),
             vec![line],
         ))
@@ -186,7 +187,7 @@ impl<'p> ListChange<'p> {
         ])
     }
 
-    fn line(&self, words: &[String]) -> String {
-        member_lists::line(&Hosts, self.plan, self.keeper, words)
+    fn line(&self, args: &[String]) -> String {
+        member_lists::line(&Hosts, self.plan, self.surviving_member, args)
     }
 }

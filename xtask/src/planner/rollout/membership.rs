@@ -5,31 +5,31 @@
 use std::collections::BTreeMap;
 
 use lurus_spec::literal::Name;
-use lurus_spec::plan::{Act, Joining, Member, Plan, Workload};
+use lurus_spec::plan::{JoinMethod, Member, MemberAction, Plan, Workload};
 use lurus_spec::settings::Record;
 use lurus_spec::targets::Target;
 use lurus_spec::targets::hosts::{Hosts, quoted};
 
 use super::empty_members;
 use crate::planner::encryption::ordered_line;
-use crate::step::{Action, Instance, Stage, Step, Subject, leads};
+use crate::step::{Action, Instance, Stage, Step, Subject, leader_check};
 use crate::system::remote::Root;
 
 /// The lines that let a member without data into a group that runs, before its first ordinary start. They start over if they are
 /// repeated: a mark tells what an interrupted try has written from data that has to be kept.
-pub(crate) fn joins(plan: &Plan, member: &Member, joining: &Joining) -> Option<Vec<String>> {
+pub(crate) fn joins(plan: &Plan, member: &Member, joining: &JoinMethod) -> Option<Vec<String>> {
     let (host, state) = (&member.host, Hosts::state_folder(plan));
     let mark = format!("{state}/{}", empty_members::joining(member.name.as_str()));
     let order = |order| ordered_line(&Hosts, plan, order);
-    let first = Hosts.command(plan, member, &Act::Instead(joining.first.clone()))?;
+    let first = Hosts.command(plan, member, &MemberAction::Instead(joining.first.clone()))?;
     let project = plan.identity().project();
     let names = [&project, member.host.as_str(), member.name.as_str()];
-    let once = |words: &[&str]| quoted(&[&["once"], &names[..], words].concat());
+    let once = |args: &[&str]| quoted(&[&["once"], &names[..], args].concat());
     Some(vec![
         Root(host.as_str()).run(&["touch", &mark]),
         once(&[]),
         order(&joining.forget),
-        Hosts.command(plan, member, &Act::Erase)?,
+        Hosts.command(plan, member, &MemberAction::Erase)?,
         order(&joining.admit),
         once(&[&joining.until, &first]),
         Root(host.as_str()).run(&["rm", &mark]),
@@ -38,14 +38,14 @@ pub(crate) fn joins(plan: &Plan, member: &Member, joining: &Joining) -> Option<V
 
 /// The stages that take members out of their groups, the last one first, while all of them still run. `before` counts the members
 /// that a group has.
-pub(crate) fn leaves(
+pub(crate) fn removal_stages(
     target: &dyn Target,
     plan: &Plan,
     before: impl Fn(&Workload) -> usize,
 ) -> Vec<Stage> {
     let all = plan.workloads.iter().flat_map(|workload| {
-        let gone = workload.members.len() + 1..=before(workload);
-        gone.rev().filter_map(move |number| {
+        let removed = workload.members.len() + 1..=before(workload);
+        removed.rev().filter_map(move |number| {
             let name: Name = format!("{}-{number}", workload.name).parse().ok()?;
             let order = workload.membership.removal_of(&name)?;
             let member = Subject::new(workload, Instance::new(name.as_str(), ""));
@@ -76,17 +76,17 @@ pub(crate) fn switchovers<'r>(
         .iter()
         .filter(|group| group.name == group.component);
     let stages = groups.filter_map(|group| {
-        let words = group.switchover.as_ref()?;
+        let args = group.switchover.as_ref()?;
         let largest = earlier.clone().max_by_key(|one| one.members_of(group))?;
         // A sharded component has more hosts than this group has members.
         let mut leaving = largest.leaving(group);
-        leaving.retain(|gone| {
+        leaving.retain(|removed| {
             let mut members = plan.members();
-            !members.any(|(own, one)| own.component == group.component && one.host == gone.host)
+            !members.any(|(own, one)| own.component == group.component && one.host == removed.host)
         });
         let lines = leaving.into_iter().filter(&runs).filter_map(|member| {
-            let leads = leads(&Hosts, plan, group, &member)?;
-            let switchover = Hosts.asks(plan, &member, words)?;
+            let leads = leader_check(&Hosts, plan, group, &member)?;
+            let switchover = Hosts.query_command(plan, &member, args)?;
             Some(quoted(&[
                 "if_primary",
                 member.name.as_str(),
@@ -99,7 +99,7 @@ pub(crate) fn switchovers<'r>(
         let lines = vec![lines.clone(); lines.len()].concat();
         Some((
             group.name.clone(),
-            Stage::alone(Action::SwitchFromLeaving(group.name.to_string()), lines),
+            Stage::single_step(Action::SwitchFromLeaving(group.name.to_string()), lines),
         ))
     });
     stages.filter(|(_, stage)| !stage.is_empty()).collect()

@@ -8,7 +8,7 @@ use lurus_spec::targets::Target as _;
 use lurus_spec::targets::compose::ServiceKind;
 use lurus_spec::targets::hosts::{Hosts, quoted};
 
-use crate::backend::runtime::{OnHosts, ready};
+use crate::backend::runtime::{HostsRuntime, wait_ready};
 use crate::observe::departures::{Departure, Departures};
 use crate::observe::hosts::Observed;
 use crate::planner::fail_back::fail_back;
@@ -18,7 +18,7 @@ use crate::step::{Action, Stage, Step, Subject};
 const COPYING: u64 = 3600;
 const AGREEING: u64 = 300;
 
-pub(crate) struct Turnover<'a, 'p> {
+pub(crate) struct MembershipChange<'a, 'p> {
     pub(crate) plan: &'p Plan,
     pub(crate) observed: &'a Observed,
     pub(crate) departures: &'a Departures<'p>,
@@ -26,14 +26,14 @@ pub(crate) struct Turnover<'a, 'p> {
 
 /// The stages of a component that gets empty members.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Arrival {
+pub(crate) struct JoinStages {
     pub(crate) before_start: Vec<Stage>,
     /// No other member may restart before these.
     pub(crate) after_start: Vec<Stage>,
     pub(crate) when_healthy: Vec<Stage>,
 }
 
-impl<'p> Turnover<'_, 'p> {
+impl<'p> MembershipChange<'_, 'p> {
     fn outgoing(&self) -> impl Iterator<Item = &Departure<'p>> {
         let moving = self.departures.early.iter();
         let moving = moving.filter(|one| one.successor.is_some() && !one.is_carried);
@@ -61,13 +61,11 @@ impl<'p> Turnover<'_, 'p> {
     }
 
     /// Those of the members that are not removed by name.
-    pub(crate) fn hand_overs(&self) -> Vec<Stage> {
-        self.hand_overs_of(|one| {
-            one.successor.is_some() || one.workload.membership.remove.is_none()
-        })
+    pub(crate) fn handovers(&self) -> Vec<Stage> {
+        self.handovers_of(|one| one.successor.is_some() || one.workload.membership.remove.is_none())
     }
 
-    pub(super) fn hand_overs_of(&self, is_meant: impl Fn(&Departure<'_>) -> bool) -> Vec<Stage> {
+    pub(super) fn handovers_of(&self, is_meant: impl Fn(&Departure<'_>) -> bool) -> Vec<Stage> {
         let running = self
             .outgoing()
             .filter(|one| one.is_running && is_meant(one));
@@ -76,12 +74,12 @@ impl<'p> Turnover<'_, 'p> {
             let action = Action::HandOver(Subject::of(one.workload, &one.member));
             self.repeated(action, &one.member, command, "hand over its data", COPYING)
         });
-        steps.map(Step::alone).collect()
+        steps.map(Step::into_stage).collect()
     }
 
     /// By component. An interrupted run may have left the `resumed` members halfway.
-    pub(crate) fn arrivals(&self, resumed: &BTreeSet<String>) -> BTreeMap<Name, Arrival> {
-        let mut all: BTreeMap<Name, Arrival> = BTreeMap::new();
+    pub(crate) fn arrivals(&self, resumed: &BTreeSet<String>) -> BTreeMap<Name, JoinStages> {
+        let mut all: BTreeMap<Name, JoinStages> = BTreeMap::new();
         for group in &self.plan.workloads {
             let contract = &group.membership;
             let peers = self.established_peers(group);
@@ -104,12 +102,12 @@ impl<'p> Turnover<'_, 'p> {
                 before_start.push(Stage::of(self.all_caught_up(group)));
             }
             let releases = empty.filter_map(|one| self.release(group, one, peer));
-            before_start.extend(releases.map(Step::alone));
+            before_start.extend(releases.map(Step::into_stage));
             let joins = new.iter().filter_map(|one| {
                 let action = Action::Enlist(Subject::of(group, one));
                 self.repeated(action, one, contract.join.as_ref()?, "join", AGREEING)
             });
-            let mut after_start = Vec::from_iter(joins.map(Step::alone));
+            let mut after_start = Vec::from_iter(joins.map(Step::into_stage));
             let waits = new.iter().filter_map(|one| self.caught_up(group, one));
             after_start.push(Stage::of(waits.collect()));
             // Members that leave are still on the lists, and may run until the end.
@@ -121,7 +119,7 @@ impl<'p> Turnover<'_, 'p> {
             let arrival = all.entry(group.component.clone()).or_default();
             arrival.before_start.extend(before_start);
             arrival.after_start.extend(after_start);
-            let settle = fail_back(&OnHosts::new(self.plan, None), &members);
+            let settle = fail_back(&HostsRuntime::new(self.plan, None), &members);
             arrival.when_healthy.push(settle);
         }
         for (component, arrival) in &mut all {
@@ -142,14 +140,14 @@ impl<'p> Turnover<'_, 'p> {
         }
         let tasks = members().filter(|(group, _)| matches!(group.kind, Kind::Task { .. }));
         let lines = tasks.filter_map(|(_, one)| {
-            ready(
+            wait_ready(
                 self.plan,
                 one.host.as_str(),
                 &[one.name.as_str()],
                 &[ServiceKind::Task],
             )
         });
-        Stage::alone(Action::AwaitTasks, lines.collect())
+        Stage::single_step(Action::AwaitTasks, lines.collect())
     }
 
     /// The tasks that run again, because they may be what lets new members in.
@@ -209,7 +207,7 @@ impl<'p> Turnover<'_, 'p> {
             self.repeated(action(), one, command, "forget former members", AGREEING)
         });
         let lines = steps.flat_map(|step| step.lines).collect();
-        Step::new(action(), lines).allowing(AGREEING).alone()
+        Step::new(action(), lines).allowing(AGREEING).into_stage()
     }
 
     fn repeated(
@@ -227,7 +225,7 @@ impl<'p> Turnover<'_, 'p> {
             member.host.as_str(),
             member.name.as_str(),
             goal,
-            &Hosts.asks(self.plan, member, command)?,
+            &Hosts.query_command(self.plan, member, command)?,
         ]);
         Some(Step::new(action, vec![line]).allowing(seconds))
     }

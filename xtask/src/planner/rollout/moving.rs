@@ -10,22 +10,22 @@ use lurus_spec::targets::Target as _;
 use lurus_spec::targets::hosts::holds::Hold;
 use lurus_spec::targets::hosts::{Hosts, quoted};
 
-use super::membership_steps::Turnover;
+use super::membership_steps::MembershipChange;
 use crate::backend::drain;
 use crate::changes::relocated::is_rebuilt;
 use crate::observe::departures::{Departure, Departures, is_served};
 use crate::observe::facts::group_of;
 use crate::observe::hosts::Observed;
 use crate::observe::scale_out::outgrown;
-use crate::step::{Action, Outgoing, Stage, Step, Subject, leads};
+use crate::step::{Action, Outgoing, Stage, Step, Subject, leader_check};
 use crate::system::remote::Root;
 
 /// The time for a copy grows with the data.
-const LONGEST_COPY: u64 = 7 * 24 * 3600;
+const COPY_TIMEOUT: u64 = 7 * 24 * 3600;
 /// How many members are copied together. sshd allows ten sessions on a connection.
 const AT_ONCE: usize = 6;
 /// The folder of `remember.sh`.
-const REMEMBERED: &str = Hold::Move.mark();
+const MOVE_STATE_DIR: &str = Hold::Move.mark();
 
 pub(crate) struct Moving<'a, 'p> {
     pub(crate) plan: &'p Plan,
@@ -38,14 +38,14 @@ impl Moving<'_, '_> {
     /// The hosts that note where members were. A later run asks all hosts, so a few copies are enough.
     fn witnesses(&self, now: &Record) -> Vec<&String> {
         let observed = self.observed;
-        match observed.former.is_empty() && outgrown(self.plan, now, observed).is_empty() {
+        match observed.former_hosts.is_empty() && outgrown(self.plan, now, observed).is_empty() {
             true => Vec::new(),
             false => observed.hosts.keys().take(3).collect(),
         }
     }
 
     /// Lets a later run find the former hosts and the data, whichever commit it deploys.
-    pub(crate) fn remember(&self, now: &Record) -> Stage {
+    pub(crate) fn record_move(&self, now: &Record) -> Stage {
         let state = Hosts::state_folder(self.plan);
         let steps = self.witnesses(now).into_iter().map(|host| {
             let save = Root(host).script(include_str!("remember.sh"), &[&state]);
@@ -57,7 +57,7 @@ impl Moving<'_, '_> {
         // After a revert, nobody else could tell it where its members are.
         for host in self
             .observed
-            .former
+            .former_hosts
             .iter()
             .filter(|host| host.facts.is_ok() && !self.observed.has_survivors())
         {
@@ -70,7 +70,7 @@ impl Moving<'_, '_> {
         }
         for host in self
             .observed
-            .former
+            .former_hosts
             .iter()
             .filter(|host| host.facts.is_err())
         {
@@ -96,7 +96,7 @@ impl Moving<'_, '_> {
         let mut stages = self.live_copies();
         stages.push(self.turnover().peers_caught_up());
         stages.extend(self.switchovers(early));
-        stages.extend(self.turnover().hand_overs());
+        stages.extend(self.turnover().handovers());
         stages.push(self.set_aside());
         let hosts = BTreeSet::from_iter(
             early
@@ -140,7 +140,7 @@ impl Moving<'_, '_> {
 
     /// Each member hands over just before its removal, or it could get the data of the next one. It stops just after: one that has
     /// missed its own removal would go on answering its peers' clients, with errors.
-    pub(crate) fn with_hand_overs(&self, removals: Vec<Stage>) -> Vec<Stage> {
+    pub(crate) fn with_handovers(&self, removals: Vec<Stage>) -> Vec<Stage> {
         let mut stages = Vec::new();
         for removal in removals {
             let Action::Forget(member, _) = &removal.steps[0].action else {
@@ -149,7 +149,7 @@ impl Moving<'_, '_> {
             };
             let name = member.instance.member.clone();
             let is_meant = |one: &Departure<'_>| one.name() == name;
-            stages.extend(self.turnover().hand_overs_of(is_meant));
+            stages.extend(self.turnover().handovers_of(is_meant));
             stages.push(removal);
             let emptied = self.departures.surplus.iter().filter(|one| {
                 is_meant(one)
@@ -174,8 +174,8 @@ impl Moving<'_, '_> {
     }
 
     fn watches(&self, group: &Workload) -> bool {
-        let mut turns = self.plan.order.iter();
-        turns.any(|turn| turn.watches && turn.component == group.component)
+        let mut start_steps = self.plan.order.iter();
+        start_steps.any(|start_step| start_step.watches && start_step.component == group.component)
     }
 
     /// Members stop before those that they connect to: PostgreSQL archives its last WAL while it shuts down. Others go together.
@@ -252,8 +252,8 @@ impl Moving<'_, '_> {
             && shared.all(|volume| volume.group != one.workload.name)
     }
 
-    pub(crate) fn turnover(&self) -> Turnover<'_, '_> {
-        Turnover {
+    pub(crate) fn turnover(&self) -> MembershipChange<'_, '_> {
+        MembershipChange {
             plan: self.plan,
             observed: self.observed,
             departures: self.departures,
@@ -291,7 +291,7 @@ impl Moving<'_, '_> {
     }
 
     /// Each volume that is copied, with the line that prints its size in KiB.
-    pub(crate) fn size_questions(&self) -> Vec<(String, String)> {
+    pub(crate) fn size_queries(&self) -> Vec<(String, String)> {
         let mut questions = Vec::new();
         for ((from, _), volumes) in self.routes() {
             for volume in volumes {
@@ -325,7 +325,7 @@ impl Moving<'_, '_> {
 
             let line = quoted(&[&["copy_live", from, to, &project], &volumes[..]].concat());
             let step = Step::new(Action::CopyLive(from.to_owned(), to.to_owned()), vec![line]);
-            copies.steps.push(step.allowing(LONGEST_COPY));
+            copies.steps.push(step.allowing(COPY_TIMEOUT));
             copies.notes.push(self.sizes(&volumes));
         }
         vec![room, Stage::of(rsync.collect()), copies]
@@ -358,7 +358,7 @@ impl Moving<'_, '_> {
                     Action::SwitchOver(Subject::of(one.workload, &one.member)),
                     vec![self.switchover(one)?],
                 );
-                let mut stage = step.alone();
+                let mut stage = step.into_stage();
                 if self.leaders.contains(one.name()) {
                     stage.notes.push(format!(
                         "switchover to another member: writes to {} wait a few seconds",
@@ -371,15 +371,16 @@ impl Moving<'_, '_> {
     }
 
     fn switchover(&self, one: &Departure<'_>) -> Option<String> {
-        let switchover = Hosts.asks(self.plan, &one.member, one.workload.switchover.as_ref()?)?;
-        let leads = leads(&Hosts, self.plan, one.workload, &one.member)?;
+        let switchover =
+            Hosts.query_command(self.plan, &one.member, one.workload.switchover.as_ref()?)?;
+        let leads = leader_check(&Hosts, self.plan, one.workload, &one.member)?;
         one.is_running
             .then(|| quoted(&["if_primary", one.name(), &leads, &switchover]))
     }
 
     /// Also keeps requests from the instances that the load balancers learn of before they run.
     fn drain(&self) -> Stage {
-        if !self.departures.leave_a_gap() {
+        if !self.departures.leaves_members_missing() {
             return Stage::default();
         }
         let leaving = self
@@ -409,9 +410,9 @@ impl Moving<'_, '_> {
                 .filter(|(group, _)| drain::is_server(self.plan, group)),
         );
         let lines =
-            drain::take_out_by_name(&Hosts, self.plan, &members, |edge| self.observed.runs(edge));
+            drain::drain_by_name(&Hosts, self.plan, &members, |edge| self.observed.runs(edge));
         let step = Step::new(Action::Drain(Subject::all(&members)), lines);
-        step.alone()
+        step.into_stage()
     }
 
     /// One component at a time.
@@ -434,7 +435,7 @@ impl Moving<'_, '_> {
                 &Vec::from_iter(together.iter().map(|one| one.name())),
             ));
         }
-        step.alone()
+        step.into_stage()
     }
 
     fn outgoing(&self, one: &Departure<'_>) -> Outgoing {
@@ -470,7 +471,7 @@ impl Moving<'_, '_> {
             step.lines.push(self.on(to, "install", &[&volume]));
         }
         step.lines.push(self.on(from, "remove", &[name]));
-        step.allowing(LONGEST_COPY).alone()
+        step.allowing(COPY_TIMEOUT).into_stage()
     }
 
     fn volumes(&self, one: &Departure<'_>) -> Vec<String> {
@@ -485,10 +486,10 @@ impl Moving<'_, '_> {
     }
 
     /// The last stages: former hosts lose their members, files and secrets.
-    pub(crate) fn leave(&self, now: &Record) -> Vec<Stage> {
+    pub(crate) fn decommission(&self, now: &Record) -> Vec<Stage> {
         let answering = self
             .observed
-            .former
+            .former_hosts
             .iter()
             .filter_map(|host| Some((host.name(), host.facts.as_ref().ok()?)));
         let steps = answering
@@ -520,14 +521,15 @@ impl Moving<'_, '_> {
                 }
                 step
             });
-        let folder = format!("{}/{REMEMBERED}", Hosts::state_folder(self.plan));
+        let folder = format!("{}/{MOVE_STATE_DIR}", Hosts::state_folder(self.plan));
         let (hosts, witnesses) = (self.observed.hosts.iter(), self.witnesses(now));
-        let hosts = hosts
-            .filter(|(host, facts)| facts.marks.contains(REMEMBERED) || witnesses.contains(host));
+        let hosts = hosts.filter(|(host, facts)| {
+            facts.marks.contains(MOVE_STATE_DIR) || witnesses.contains(host)
+        });
         let forget = hosts.map(|(host, _)| Root(host).run(&["rm", "-rf", &folder]));
         vec![
             Stage::of(steps.collect()),
-            Stage::alone(Action::ForgetFormerHosts, forget.collect()),
+            Stage::single_step(Action::ForgetFormerHosts, forget.collect()),
         ]
     }
 

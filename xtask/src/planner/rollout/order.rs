@@ -10,19 +10,19 @@ use lurus_spec::targets::hosts::Hosts;
 
 use super::Planner;
 use super::change::Change;
-use crate::changes::phases::{Turn, Update};
+use crate::changes::phases::{Update, UpdateStep};
 use crate::changes::proxies::{proxies_first, watches};
 use crate::observe::hosts::Observed;
 
 impl Planner<'_> {
     /// Reorders the turns that `diff` would print, and adds those for certificates and settings.
     pub(super) fn order<'p>(&'p self, observed: &Observed, change: &mut Change<'p>) {
-        let (plan, mut turns) = (self.plan, take(&mut change.work.turns));
+        let (plan, mut turns) = (self.plan, take(&mut change.work.batches));
         if self.pass.is_falling() {
             clients_first(&mut turns);
         }
-        let shrinks =
-            !self.leaves(change).is_empty() || change.lists.iter().any(|list| !list.is_empty());
+        let shrinks = !self.removal_stages(change).is_empty()
+            || change.lists.iter().any(|list| !list.is_empty());
         let mut servers = plan
             .members()
             .filter(|(group, _)| group.kind == Kind::Service);
@@ -31,12 +31,12 @@ impl Planner<'_> {
         }
         // A certificate has the name of a new balancer before clients use that one.
         let reloads = take(&mut change.reloads).into_iter();
-        let reloads = reloads.map(|(name, lines)| Turn::running(name, Update::Reload, lines));
+        let reloads = reloads.map(|(name, lines)| UpdateStep::running(name, Update::Reload, lines));
         turns.splice(..0, reloads);
         let departures = &change.departures;
         // An interrupted run may have stopped all members of a former host.
-        let has_gap =
-            departures.leave_a_gap() || !observed.former.is_empty() && departures.late.is_empty();
+        let has_gap = departures.leaves_members_missing()
+            || !observed.former_hosts.is_empty() && departures.late.is_empty();
         if has_gap {
             let carried = departures.early.iter();
             let carried = carried.filter(|one| one.is_carried && !one.is_on_former_host);
@@ -46,7 +46,12 @@ impl Planner<'_> {
                 &Vec::from_iter(carried.filter(|name| watches(plan, name))),
             );
         }
-        proxies_first(plan, &self.compiled.record, change.earlier(), &mut turns);
+        proxies_first(
+            plan,
+            &self.compiled.record,
+            change.previous_records(),
+            &mut turns,
+        );
         add_settings(
             &mut turns,
             settings(plan, &change.settings, |one| observed.runs(one)),
@@ -57,18 +62,20 @@ impl Planner<'_> {
         let groups = leaving.map(|one| one.workload);
         let alone = groups.filter(|group| group.members.len() == 1);
         for component in BTreeSet::from_iter(alone.map(|group| &group.component)) {
-            let first = turns.iter().position(|turn| turn.component == component);
+            let first = turns.iter().position(|batch| batch.component == component);
             if let Some(at) = first.filter(|at| turns[*at].update == Update::Configure) {
                 change.work.before_departures.push(turns.remove(at));
             }
         }
         if has_gap && !departures.orphaned.is_empty() {
-            let last_reload = turns.iter().rposition(|turn| turn.update == Update::Reload);
+            let last_reload = turns
+                .iter()
+                .rposition(|batch| batch.update == Update::Reload);
             let end = last_reload.map_or(0, |at| at + 1);
             change.work.announcements.extend(turns.drain(..end));
             change.work.fenced = take(&mut change.work.closed);
         }
-        change.work.turns = turns;
+        change.work.batches = turns;
     }
 }
 
@@ -76,27 +83,27 @@ impl Planner<'_> {
 ///
 /// The `carried` components start next. Replicas that are cloned while the backup repository is down lack the WAL that the primary
 /// still has to archive, and a switchover to one of them would leave a gap.
-fn reloads_first(turns: &mut [Turn<'_>], carried: &[&Name]) {
-    turns.sort_by_key(|turn| match turn.update {
+fn reloads_first(batches: &mut [UpdateStep<'_>], carried: &[&Name]) {
+    batches.sort_by_key(|batch| match batch.update {
         Update::Reload => 0,
-        Update::Restart if carried.contains(&turn.component) => 1,
+        Update::Restart if carried.contains(&batch.component) => 1,
         Update::Restart | Update::Exchange | Update::Configure => 2,
     });
 }
 
 /// Adds the commands that change settings of a whole component: before its first turn, and after its last one.
 fn add_settings<'p>(
-    turns: &mut Vec<Turn<'p>>,
+    batches: &mut Vec<UpdateStep<'p>>,
     settings: BTreeMap<&'p Name, [BTreeSet<String>; 2]>,
 ) {
     for (component, [first, last]) in settings {
-        let is_own = |turn: &Turn<'_>| turn.component == component;
-        let end = turns.iter().rposition(is_own).map(|at| at + 1);
-        for (at, lines) in [(end, last), (turns.iter().position(is_own), first)] {
+        let is_own = |batch: &UpdateStep<'_>| batch.component == component;
+        let end = batches.iter().rposition(is_own).map(|at| at + 1);
+        for (at, lines) in [(end, last), (batches.iter().position(is_own), first)] {
             if let Some(at) = at.filter(|_| !lines.is_empty()) {
-                turns.insert(
+                batches.insert(
                     at,
-                    Turn::running(component, Update::Configure, Vec::from_iter(lines)),
+                    UpdateStep::running(component, Update::Configure, Vec::from_iter(lines)),
                 );
             }
         }
@@ -104,16 +111,16 @@ fn add_settings<'p>(
 }
 
 /// Turns the order of the components around.
-fn clients_first(turns: &mut [Turn<'_>]) {
-    turns.reverse();
-    for own in turns.chunk_by_mut(|one, next| one.component == next.component) {
+fn clients_first(batches: &mut [UpdateStep<'_>]) {
+    batches.reverse();
+    for own in batches.chunk_by_mut(|one, next| one.component == next.component) {
         own.reverse();
     }
 }
 
 /// Lets the monitoring forget the members that have left before their alerts can stop the rollout.
-fn monitoring_first(plan: &Plan, turns: &mut [Turn<'_>]) {
-    turns.sort_by_key(|turn| turn.update != Update::Reload || !watches(plan, turn.component));
+fn monitoring_first(plan: &Plan, batches: &mut [UpdateStep<'_>]) {
+    batches.sort_by_key(|batch| batch.update != Update::Reload || !watches(plan, batch.component));
 }
 
 /// For each component, the commands that change settings for all of its members, before these restart and after. One running member
@@ -144,37 +151,56 @@ fn settings<'p>(
 mod tests {
     use super::*;
 
-    fn tell<'p>(component: &'p Name, line: &str) -> Turn<'p> {
-        Turn::running(component, Update::Reload, vec![line.to_owned()])
+    fn exec_update<'p>(component: &'p Name, line: &str) -> UpdateStep<'p> {
+        UpdateStep::running(component, Update::Reload, vec![line.to_owned()])
     }
 
     #[test]
     fn on_the_way_down_clients_change_before_their_servers() {
         let [pg, pool]: [Name; 2] = ["pg", "pool"].map(|name| name.parse().unwrap());
-        let mut turns = [tell(&pg, "a"), tell(&pg, "b"), tell(&pool, "c")];
-        clients_first(&mut turns);
-        assert_eq!(turns, [tell(&pool, "c"), tell(&pg, "a"), tell(&pg, "b")]);
+        let mut batches = [
+            exec_update(&pg, "a"),
+            exec_update(&pg, "b"),
+            exec_update(&pool, "c"),
+        ];
+        clients_first(&mut batches);
+        assert_eq!(
+            batches,
+            [
+                exec_update(&pool, "c"),
+                exec_update(&pg, "a"),
+                exec_update(&pg, "b")
+            ]
+        );
     }
 
     #[test]
     fn the_monitoring_forgets_members_before_the_others_change() {
         let compiled = crate::fixture::minimal();
         let [pg, prometheus]: [Name; 2] = ["pg", "prometheus"].map(|name| name.parse().unwrap());
-        let mut turns = [tell(&pg, ""), tell(&prometheus, "")];
-        monitoring_first(&compiled.plans["hosts"], &mut turns);
-        assert_eq!(turns, [tell(&prometheus, ""), tell(&pg, "")]);
+        let mut batches = [exec_update(&pg, ""), exec_update(&prometheus, "")];
+        monitoring_first(&compiled.plans["hosts"], &mut batches);
+        assert_eq!(
+            batches,
+            [exec_update(&prometheus, ""), exec_update(&pg, "")]
+        );
     }
 
     #[test]
     fn the_last_command_of_a_setting_comes_after_all_restarts() {
         let pg: Name = "pg".parse().unwrap();
-        let set = |line: &str| Turn::running(&pg, Update::Configure, vec![line.to_owned()]);
+        let set = |line: &str| UpdateStep::running(&pg, Update::Configure, vec![line.to_owned()]);
         let lines = ["first", "last"].map(|line| [line.to_owned()].into());
-        let mut turns = vec![tell(&pg, "a"), tell(&pg, "b")];
-        add_settings(&mut turns, [(&pg, lines)].into());
+        let mut batches = vec![exec_update(&pg, "a"), exec_update(&pg, "b")];
+        add_settings(&mut batches, [(&pg, lines)].into());
         assert_eq!(
-            turns,
-            [set("first"), tell(&pg, "a"), tell(&pg, "b"), set("last")]
+            batches,
+            [
+                set("first"),
+                exec_update(&pg, "a"),
+                exec_update(&pg, "b"),
+                set("last")
+            ]
         );
     }
 

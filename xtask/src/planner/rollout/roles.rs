@@ -29,8 +29,8 @@ impl Planner<'_> {
         let is_tolerant = self.waivers.cover(Risk::UnknownPrimary);
         let leaders = primaries::among(observed, self.plan, On::Hosts, is_tolerant, members)
             .map_err(primaries::name_waiver)?;
-        primaries::must_vouch(self.plan, &leaders, replicas_that_move(change))?;
-        primaries::must_stay(self.plan, &leaders, last_members(self.plan, change))?;
+        primaries::ensure_primary_known(self.plan, &leaders, replicas_that_move(change))?;
+        primaries::ensure_primary_stays(self.plan, &leaders, last_members(self.plan, change))?;
         let notes = observed.hosts.iter().map(|(host, facts)| {
             let mut notes = facts.set_up_notes.clone();
             notes.extend(
@@ -50,7 +50,7 @@ impl Planner<'_> {
                 .filter(|_| self.watches_alerts(observed, change)),
             notes: notes.collect(),
             canary: self
-                .tries_certificates(observed, change)
+                .needs_certificate_canary(observed, change)
                 .then(canary)
                 .flatten(),
         })
@@ -80,7 +80,7 @@ impl Planner<'_> {
     pub(crate) fn watches_alerts(&self, observed: &Observed, change: &Change<'_>) -> bool {
         changes_complete_cluster(observed, change)
             && self.without.is_empty()
-            && !self.pass.turns_clients()
+            && !self.pass.switches_clients()
             && !self.resumes_with_a_gap(observed)
     }
 
@@ -95,15 +95,19 @@ impl Planner<'_> {
     }
 
     /// A step of encryption changes the ports on which a certificate would be verified.
-    pub(crate) fn tries_certificates(&self, observed: &Observed, change: &Change<'_>) -> bool {
+    pub(crate) fn needs_certificate_canary(
+        &self,
+        observed: &Observed,
+        change: &Change<'_>,
+    ) -> bool {
         changes_complete_cluster(observed, change) && !self.pass.moves()
     }
 }
 
 fn changes_complete_cluster(observed: &Observed, change: &Change<'_>) -> bool {
-    !change.concerned.is_empty()
-        && observed.former.is_empty()
-        && !change.departures.leave_a_gap()
+    !change.affected_hosts.is_empty()
+        && observed.former_hosts.is_empty()
+        && !change.departures.leaves_members_missing()
         && change.blank.is_empty()
         && observed
             .hosts

@@ -13,7 +13,7 @@ use super::moving::Moving;
 use super::roles::Roles;
 use super::steps::{Builder, due_migrations, share_certificates};
 use super::{Planner, membership};
-use crate::backend::runtime::OnHosts;
+use crate::backend::runtime::HostsRuntime;
 use crate::changes::phases::Phase;
 use crate::observe::hosts::Observed;
 use crate::step::Stage;
@@ -29,12 +29,12 @@ impl Builder<'_> {
         } = *self;
         let (work, record) = (&change.work, &planner.compiled.record);
         match phase {
-            Phase::NoteFormerHosts => self.add([self.moving.remember(record)]),
+            Phase::NoteFormerHosts => self.add([self.moving.record_move(record)]),
             Phase::AwaitEncryptedClients | Phase::TryCertificate | Phase::KeepOut
                 if self.hosts.is_empty() => {}
-            Phase::AwaitEncryptedClients => self.add([planner.pass.questions(&Hosts, plan)]),
+            Phase::AwaitEncryptedClients => self.add([planner.pass.precheck(&Hosts, plan)]),
             Phase::TryCertificate => self.add(self.roles.canary.clone()),
-            Phase::KeepOut => self.add([planner.keep_out(change, &BTreeSet::new())]),
+            Phase::KeepOut => self.add([planner.keep_drained(change, &BTreeSet::new())]),
             Phase::SendFiles => self.send_files(),
             Phase::FetchImages => self.images(true),
             Phase::Validate => self.validate(),
@@ -51,8 +51,8 @@ impl Builder<'_> {
                     .extend(starts.flat_map(|start| start.stages(plan, observed)));
             }
             Phase::Vacate => {
-                for turn in &work.before_departures {
-                    self.turn(turn);
+                for batch in &work.before_departures {
+                    self.add_batch(batch);
                 }
                 let removals = change.lists.iter().flat_map(ListChange::removals);
                 self.add(self.moving.vacate(removals.collect()));
@@ -60,25 +60,25 @@ impl Builder<'_> {
             Phase::PrepareStores => self.prepare_stores(),
             Phase::AnnounceAddresses => self.update(&work.announcements),
             Phase::FenceOldAddresses => self.systems(&work.fenced, true),
-            Phase::UpdateComponents => self.update(&work.turns),
+            Phase::UpdateComponents => self.update(&work.batches),
             Phase::CloseFirewalls => self.systems(&work.closed, true),
             Phase::OrderCertificates => self.order_certificates(),
             Phase::Verify => self.verify(),
             Phase::Finish => self.finish(),
             Phase::Readdress => self.add(change.lists.iter().filter_map(ListChange::readdress)),
             Phase::ShareCertificates => {
-                self.add([share_certificates(plan, &observed.by_name(), &work.turns)]);
+                self.add([share_certificates(plan, &observed.by_name(), &work.batches)]);
             }
             Phase::EndDrains => self.add([
-                planner.put_back(observed, change),
-                planner.keep_out_again(observed, change),
+                planner.undrain(observed, change),
+                planner.redrain(observed, change),
             ]),
             Phase::NoteDeployment => self.add([
                 planner.caught_up(observed),
                 planner.share_settings(observed, change),
             ]),
             Phase::RemoveFormerHosts => {
-                self.add(self.moving.leave(record));
+                self.add(self.moving.decommission(record));
                 let has_shrunk =
                     |group: &Workload| change.before.members_of(group) > record.members_of(group);
                 self.add(self.moving.turnover().after_leaving(has_shrunk));
@@ -96,7 +96,7 @@ impl Builder<'_> {
             let mut early = self.change.departures.early.iter();
             self.observed.runs(member) && early.all(|one| one.member.name != member.name)
         };
-        membership::switchovers(self.plan, self.change.earlier(), is_there)
+        membership::switchovers(self.plan, self.change.previous_records(), is_there)
     }
 }
 
@@ -112,8 +112,8 @@ impl Planner<'_> {
         let empty_starts = self.empty_starts(observed);
         if !empty_starts.is_empty() {
             let (needed, work) = (needed(plan, &empty_starts), &mut change.work);
-            for turns in [&mut work.announcements, &mut work.turns] {
-                turns.retain(|turn| needed.contains(turn.component));
+            for batches in [&mut work.announcements, &mut work.batches] {
+                batches.retain(|batch| needed.contains(batch.component));
             }
         }
         let moving = Moving {
@@ -128,9 +128,9 @@ impl Planner<'_> {
                 !membership::becomes_a_cluster(group, change.before.members_of(group))
             })
         });
-        change::start_after_exchange(&mut change.work.turns, |name| arrivals.contains_key(name));
+        change::start_after_exchange(&mut change.work.batches, |name| arrivals.contains_key(name));
         let mut hosts = observed.by_name();
-        hosts.retain(|host, _| change.concerned.contains(*host));
+        hosts.retain(|host, _| change.affected_hosts.contains(*host));
         let mut builder = Builder {
             planner: self,
             plan,
@@ -139,12 +139,12 @@ impl Planner<'_> {
             roles,
             moving,
             hosts,
-            runtime: OnHosts::new(plan, self.patience).without(self.without),
+            runtime: HostsRuntime::new(plan, self.timeout).without(self.without),
             arrivals,
-            migrations: due_migrations(self, &change.work.turns),
+            migrations: due_migrations(self, &change.work.batches),
             stages: Vec::new(),
             prepared: 0,
-            begun: BTreeSet::new(),
+            updated: BTreeSet::new(),
             started: BTreeMap::new(),
             released: Vec::new(),
             empty_starts,
@@ -172,8 +172,8 @@ impl Planner<'_> {
     }
 
     /// The stages in which stores without a member list forget the members that go.
-    pub(super) fn leaves(&self, change: &Change<'_>) -> Vec<Stage> {
-        membership::leaves(&Hosts, self.plan, |group| {
+    pub(super) fn removal_stages(&self, change: &Change<'_>) -> Vec<Stage> {
+        membership::removal_stages(&Hosts, self.plan, |group| {
             let mut lists = change.lists.iter();
             match lists.any(|list| list.group.name == group.name) {
                 true => 0,

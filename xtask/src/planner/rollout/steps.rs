@@ -19,13 +19,15 @@ pub(super) use self::migrations::due as due_migrations;
 use super::change::Change;
 use super::empty_start::EmptyStart;
 use super::member_lists::ListChange;
-use super::membership_steps::Arrival;
+use super::membership_steps::JoinStages;
 use super::moving::Moving;
 use super::roles::Roles;
 use super::{FactsByHost, Planner, certificates, membership};
 use crate::backend::drain;
-use crate::backend::runtime::{ANY, OnHosts, Runtime as _, keeps_up, ready, serves, set_up};
-use crate::changes::phases::{Turn, Update};
+use crate::backend::runtime::{
+    ANY, HostsRuntime, Runtime as _, set_up, wait_ready, wait_serving, watch_uptime,
+};
+use crate::changes::phases::{Update, UpdateStep};
 use crate::changes::proxies::watches;
 use crate::observe::facts::group_of;
 use crate::observe::hosts::Observed;
@@ -38,14 +40,14 @@ impl<'p> Builder<'p> {
     pub(super) fn send_files(&mut self) {
         let send = self.hosts.iter().map(|(host, facts)| {
             // The next rollout has to know what the hosts were described as.
-            let line = Hosts::send(self.plan, host, NAME, facts.has_engine.then_some("judge"));
+            let line = Hosts::send(self.plan, host, NAME, facts.has_docker.then_some("judge"));
             Step::new(Action::SendFiles(host.to_string()), vec![line])
         });
         let mut send = Stage::of(send.collect());
         let moving = self
             .hosts
             .iter()
-            .filter(|(_, facts)| !facts.elsewhere.is_empty());
+            .filter(|(_, facts)| !facts.foreign_containers.is_empty());
         let folder = Hosts::folder(self.plan);
         send.notes.extend(moving.map(|(host, _)| {
             format!("{host}: the files move to {folder}, so its members restart; volumes stay, and the old copies are deleted at the end")
@@ -55,13 +57,13 @@ impl<'p> Builder<'p> {
 
     pub(super) fn validate(&mut self) {
         // Where a member does not run yet, the system may lack what its program looks for.
-        let changed: BTreeSet<&Name> = self.turns().map(|turn| turn.component).collect();
+        let changed: BTreeSet<&Name> = self.batches().map(|batch| batch.component).collect();
         let tried = self.plan.members().filter_map(|(workload, member)| {
             let (name, facts) = (&member.name, self.hosts.get(member.host.as_str())?);
             let is_meant = changed.contains(&workload.component) && facts.runs(name.as_str());
             Some(Step::new(
                 Action::Validate(name.to_string()),
-                vec![Hosts::tries(self.plan, workload, member).filter(|_| is_meant)?],
+                vec![Hosts::config_check(self.plan, workload, member).filter(|_| is_meant)?],
             ))
         });
         let tried = tried.collect();
@@ -74,16 +76,16 @@ impl<'p> Builder<'p> {
         members.find(|(_, member)| member.name.as_str() == name)
     }
 
-    fn turns(&self) -> impl Iterator<Item = &'p Turn<'p>> + use<'p> {
+    fn batches(&self) -> impl Iterator<Item = &'p UpdateStep<'p>> + use<'p> {
         let work = &self.change.work;
         let early = work.before_departures.iter().chain(&work.announcements);
-        early.chain(&work.turns)
+        early.chain(&work.batches)
     }
 
     /// The components that have a turn of this kind.
     fn updated(&self, update: Update) -> BTreeSet<&'p Name> {
-        let turns = self.turns().filter(|turn| turn.update == update);
-        turns.map(|turn| turn.component).collect()
+        let batches = self.batches().filter(|batch| batch.update == update);
+        batches.map(|batch| batch.component).collect()
     }
 
     pub(super) fn open_firewalls(&mut self, hosts: &[String]) {
@@ -96,12 +98,12 @@ impl<'p> Builder<'p> {
 
     pub(super) fn prepare_stores(&mut self) {
         let mut stages = Vec::from_iter(self.switchovers().into_values());
-        let leaves = self.planner.leaves(self.change);
-        stages.extend(self.moving.with_hand_overs(leaves));
+        let leaves = self.planner.removal_stages(self.change);
+        stages.extend(self.moving.with_handovers(leaves));
         stages.push(self.planner.pass.orders(&Hosts, self.plan));
-        if self.turns().next().is_some() && !stages.iter().all(Stage::is_empty) {
+        if self.batches().next().is_some() && !stages.iter().all(Stage::is_empty) {
             // The files say to whoever goes on after an interruption that this has begun.
-            self.alone(Action::InstallAllFiles, self.install_all());
+            self.add_single_step(Action::InstallAllFiles, self.install_all());
             self.add(stages);
         }
     }
@@ -113,41 +115,41 @@ impl<'p> Builder<'p> {
             .collect()
     }
 
-    pub(super) fn update(&mut self, turns: &'p [Turn<'p>]) {
+    pub(super) fn update(&mut self, batches: &'p [UpdateStep<'p>]) {
         let is_first_start = self.is_first_start();
-        let is_joint = |turn: &Turn<'_>| is_first_start && turn.update == Update::Restart;
+        let is_joint = |batch: &UpdateStep<'_>| is_first_start && batch.update == Update::Restart;
         let (mut copies, mut has_started) = (self.moving.copies(), BTreeSet::new());
-        for joint in turns.chunk_by(|one, next| is_joint(one) && is_joint(next)) {
-            let [turn] = joint else {
+        for joint in batches.chunk_by(|one, next| is_joint(one) && is_joint(next)) {
+            let [batch] = joint else {
                 self.start_together(joint);
                 continue;
             };
-            let component = turn.component;
-            if turn.starts_members() && has_started.insert(component) {
+            let component = batch.component;
+            if batch.starts_members() && has_started.insert(component) {
                 let due = copies.extract_if(.., |(owner, _)| owner == component);
                 self.add(due.map(|(_, stage)| stage));
                 let arrival = self.arrivals.get(component).cloned();
                 self.add(arrival.unwrap_or_default().before_start);
                 self.migrate(component);
             }
-            if self.begun.insert(component) {
+            if self.updated.insert(component) {
                 self.seed_certificates(component);
             }
-            self.turn(turn);
+            self.add_batch(batch);
         }
     }
 
-    pub(super) fn turn(&mut self, turn: &Turn<'_>) {
-        let (component, lines) = (turn.component, turn.lines.clone());
-        match turn.update {
-            Update::Restart => self.start(component, &turn.hosts),
-            Update::Exchange => self.exchange(component, &turn.hosts),
+    pub(super) fn add_batch(&mut self, batch: &UpdateStep<'_>) {
+        let (component, lines) = (batch.component, batch.lines.clone());
+        match batch.update {
+            Update::Restart => self.start(component, &batch.hosts),
+            Update::Exchange => self.exchange(component, &batch.hosts),
             Update::Reload => {
                 let lines = [self.install_all(), lines].concat();
-                self.alone(Action::Reload(component.to_string()), lines);
+                self.add_single_step(Action::Reload(component.to_string()), lines);
             }
             Update::Configure => {
-                let mut stage = Stage::alone(Action::Configure(component.to_string()), lines);
+                let mut stage = Stage::single_step(Action::Configure(component.to_string()), lines);
                 let started = self.started.values().flatten();
                 let mut started = started.filter_map(|name| self.member(name));
                 if started.any(|(workload, _)| workload.component == *component) {
@@ -191,7 +193,7 @@ impl<'p> Builder<'p> {
                 false => vec![Hosts::roll(self.plan, host, "set-up old-filter")],
             };
             lines.extend(Hosts::name_hosts(self.plan, host));
-            let mut stage = Stage::alone(Action::SetUp(host.clone()), lines);
+            let mut stage = Stage::single_step(Action::SetUp(host.clone()), lines);
             let notes = self.roles.notes.get(host).into_iter().flatten();
             stage.notes = notes.map(|note| format!("{host}: {note}")).collect();
             let facts = self.hosts.get(host.as_str());
@@ -237,7 +239,7 @@ impl<'p> Builder<'p> {
                 .iter()
                 .map(|one| Subject::of(one.workload, one.member));
             let action = Action::Admit(new.collect(), component.to_string());
-            self.alone(action, install.into_iter().chain(joins).collect());
+            self.add_single_step(action, install.into_iter().chain(joins).collect());
             self.restart(component, &members);
         }
         let arrival = self.arrivals.get(component).cloned();
@@ -270,7 +272,7 @@ impl<'p> Builder<'p> {
         for one in members {
             if let Some(mut step) = self.list_of(one).and_then(|list| list.join(one.member)) {
                 step.lines.splice(..0, self.runtime.install(one.host()));
-                self.stages.push(step.alone());
+                self.stages.push(step.into_stage());
                 one.is_running = false;
                 if one.reason == Reason::Forced {
                     one.reason = Reason::Changed;
@@ -335,14 +337,14 @@ impl<'p> Builder<'p> {
         });
         let steps = resumed.map(|(workload, member)| {
             let (name, host) = (member.name.as_str(), member.host.as_str());
-            let serves = serves(self.plan, workload, member, self.planner.patience);
+            let serves = wait_serving(self.plan, workload, member, self.planner.timeout);
             let serves =
-                serves.or_else(|| keeps_up(self.plan, workload, member, self.planner.patience));
+                serves.or_else(|| watch_uptime(self.plan, workload, member, self.planner.timeout));
             let instance = (workload, member);
-            let set_up = set_up(&Hosts, self.plan, host, instance, self.planner.patience);
-            let ready = ready(self.plan, host, &[name], ANY);
+            let set_up = set_up(&Hosts, self.plan, host, instance, self.planner.timeout);
+            let ready = wait_ready(self.plan, host, &[name], ANY);
             let waits = [serves, set_up, ready].into_iter().flatten();
-            let put_back = drain::put_back(&Hosts, self.plan, &[member], self.planner.without);
+            let put_back = drain::undrain(&Hosts, self.plan, &[member], self.planner.without);
             Step::new(
                 Action::Resume(Subject::of(workload, member)),
                 waits.chain(put_back).collect(),
@@ -391,8 +393,8 @@ impl<'p> Builder<'p> {
         self.add((!watches(self.plan, component)).then(|| healthy(component)));
     }
 
-    fn alone(&mut self, action: Action, lines: Vec<String>) {
-        self.stages.push(Stage::alone(action, lines));
+    fn add_single_step(&mut self, action: Action, lines: Vec<String>) {
+        self.stages.push(Stage::single_step(action, lines));
     }
 
     /// What `--remove-orphans` does on a host to members without data. Those with data have stages of their own before it.
@@ -455,9 +457,9 @@ impl<'p> Builder<'p> {
             // Docker may not know yet what their own checks have said.
             let started = self.started.get(*host).into_iter().flatten();
             let started: Vec<&str> = started.map(String::as_str).collect();
-            let waits = Vec::from_iter(ready(self.plan, host, &started, ANY));
+            let waits = Vec::from_iter(wait_ready(self.plan, host, &started, ANY));
             lines.extend(match self.released.iter().find(|one| one.host() == *host) {
-                Some(released) => self.runtime.together(released, Vec::new(), waits),
+                Some(released) => self.runtime.batch_calls(released, Vec::new(), waits),
                 None => waits,
             });
             // Before `done`, so that the next rollout repeats a renewal that failed.
@@ -480,15 +482,15 @@ pub(super) struct Builder<'a> {
     pub(super) moving: Moving<'a, 'a>,
     /// The hosts that get files, also those on which no member changes.
     pub(super) hosts: FactsByHost<'a>,
-    pub(super) runtime: OnHosts<'a>,
+    pub(super) runtime: HostsRuntime<'a>,
     /// By component.
-    pub(super) arrivals: BTreeMap<Name, Arrival>,
+    pub(super) arrivals: BTreeMap<Name, JoinStages>,
     pub(super) migrations: Migrations<'a>,
     pub(super) stages: Vec<Stage>,
     /// The number of stages that change nothing yet.
     pub(super) prepared: usize,
     /// The components that have had a turn.
-    pub(super) begun: BTreeSet<&'a Name>,
+    pub(super) updated: BTreeSet<&'a Name>,
     /// The members that restart, by host.
     pub(super) started: BTreeMap<String, Vec<String>>,
     pub(super) empty_starts: Vec<EmptyStart<'a>>,

@@ -7,8 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use lurus_spec::literal::Name;
-use lurus_spec::plan::{Act, Content, Cost, Kind, Member, Plan, Tls, Workload};
-use lurus_spec::targets::Holder;
+use lurus_spec::plan::{Content, Cost, Kind, Member, MemberAction, Plan, Tls, Workload};
+use lurus_spec::targets::CertificateHolder;
 use lurus_spec::targets::hosts::{Hosts, quoted};
 use lurus_spec::targets::k3s::K3s;
 
@@ -23,7 +23,7 @@ use crate::system::outcome::Failure;
 use crate::system::target::On;
 
 /// A program may act on a signal only in its next loop. The next phase relies on it.
-const NOTICED: Duration = Duration::from_secs(12);
+const RELOAD_DELAY: Duration = Duration::from_secs(12);
 
 /// A part of a rotation. Every member is through with one before the next begins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -63,14 +63,14 @@ impl Phase {
 
 /// What the store of certificates says.
 #[derive(Clone, Default)]
-pub(crate) struct Stored {
+pub(crate) struct StoredState {
     /// The phase that has begun, and the members that are through with it.
     pub(crate) progress: Option<(Phase, BTreeSet<String>)>,
     pub(crate) has_expired: bool,
     /// Whether members may have loaded weak certificates.
     pub(crate) has_served_weak: bool,
     /// Whether the next CA is another intermediate of the same root, so that members trust it already.
-    pub(crate) keeps_roots: bool,
+    pub(crate) has_same_roots: bool,
 }
 
 /// A member that has to be told of new files.
@@ -88,8 +88,8 @@ pub(crate) struct Round<'p> {
 }
 
 pub(crate) enum Work<'p> {
-    LeaveOut,
-    Try(Canary<'p>),
+    Skip,
+    Canary(Canary<'p>),
     /// The store enters the phase before this.
     Send,
     /// Of one component, as is a restart.
@@ -105,7 +105,7 @@ pub(crate) enum Work<'p> {
 impl Round<'_> {
     pub(crate) fn number(&self) -> &'static str {
         match self.phase {
-            _ if matches!(self.work, Work::LeaveOut) => "first",
+            _ if matches!(self.work, Work::Skip) => "first",
             Phase::Renew => "1/1",
             Phase::TrustBoth => "1/3",
             Phase::Switch => "2/3",
@@ -121,8 +121,8 @@ impl Round<'_> {
                 .iter()
                 .map(|one| one.member.name.to_string())
                 .collect(),
-            Work::LeaveOut
-            | Work::Try(_)
+            Work::Skip
+            | Work::Canary(_)
             | Work::Send
             | Work::Reload(_)
             | Work::AwaitReloads
@@ -135,8 +135,8 @@ impl Round<'_> {
 pub(crate) struct Certificates<'p> {
     plan: &'p Plan,
     on: On,
-    holders: &'p [Holder<'p>],
-    pub(crate) stored: Stored,
+    holders: &'p [CertificateHolder<'p>],
+    pub(crate) stored: StoredState,
     /// Whether members refuse each other already. Then none of them is healthy before all have their new files.
     pub(crate) is_broken: bool,
     pub(crate) since_reloads: Duration,
@@ -148,10 +148,10 @@ impl<'p> Certificates<'p> {
     pub(crate) fn new(
         plan: &'p Plan,
         on: On,
-        holders: &'p [Holder<'p>],
+        holders: &'p [CertificateHolder<'p>],
         seen: &Situation,
         first: Phase,
-        stored: Stored,
+        stored: StoredState,
     ) -> Result<Self, Failure> {
         let servers = holders.iter().filter(|holder| holder.tls.serves.is_some());
         let mut servers = servers.flat_map(|holder| holder.members);
@@ -173,10 +173,10 @@ impl<'p> Certificates<'p> {
             since_reloads: Duration::ZERO,
             rounds: vec![Round {
                 phase: phases[0],
-                work: Work::LeaveOut,
+                work: Work::Skip,
             }],
         };
-        rotation.must_be_ready(&phases, seen)?;
+        rotation.ensure_ready(&phases, seen)?;
         for phase in phases {
             let all = rotation.work(phase, begun == Some(phase), seen).into_iter();
             rotation
@@ -204,9 +204,9 @@ impl<'p> Certificates<'p> {
     fn work(&self, phase: Phase, has_begun: bool, seen: &Situation) -> Vec<Work<'p>> {
         let mut work = Vec::new();
         // A trial needs old certificates that work, and checks that can pass.
-        if !phase.changes_trust() && !has_begun && !self.is_broken && seen.without.is_empty() {
+        if !phase.changes_trust() && !has_begun && !self.is_broken && seen.down_hosts.is_empty() {
             let candidates = Canary::candidates(self.on, self.plan, self.holders);
-            work.extend(candidates.into_iter().next().map(Work::Try));
+            work.extend(candidates.into_iter().next().map(Work::Canary));
         }
         work.push(Work::Send);
         let readers = self.readers(phase, seen).into_iter();
@@ -236,15 +236,15 @@ impl<'p> Certificates<'p> {
     /// Who has to be told in a phase, in the order of the plan. Tasks read the files when they run next.
     fn readers(&self, phase: Phase, seen: &Situation) -> Vec<Reader<'p>> {
         let mut readers = Vec::new();
-        for turn in &self.plan.order {
-            for &Holder {
+        for start_step in &self.plan.order {
+            for &CertificateHolder {
                 workload,
                 tls,
                 members,
                 ..
             } in self.holders
             {
-                if workload.component != turn.component || workload.kind != Kind::Service {
+                if workload.component != start_step.component || workload.kind != Kind::Service {
                     continue;
                 }
                 let renewal = tls.serves.as_ref().map(|serves| &serves.renewal);
@@ -256,7 +256,7 @@ impl<'p> Certificates<'p> {
                 let costs = costs.into_iter().flatten();
                 let costs = BTreeSet::from_iter(costs.filter(|cost| **cost != Cost::Nothing));
                 let Some(cost) = costs.first() else { continue };
-                let reload = Holder::reload(cost).filter(|_| costs.len() == 1);
+                let reload = CertificateHolder::reload(cost).filter(|_| costs.len() == 1);
                 let members = members.iter().filter(|member| seen.takes_part(member));
                 readers.extend(members.map(|member| Reader {
                     workload,
@@ -268,9 +268,9 @@ impl<'p> Certificates<'p> {
         readers
     }
 
-    fn must_be_ready(&self, phases: &[Phase], seen: &Situation) -> Result<(), Failure> {
+    fn ensure_ready(&self, phases: &[Phase], seen: &Situation) -> Result<(), Failure> {
         let (plan, on, has_begun) = (self.plan, self.on, self.stored.progress.is_some());
-        seen.must_reach(plan, &self.members(seen))?;
+        seen.ensure_reachable(plan, &self.members(seen))?;
         let readers = phases.iter().flat_map(|phase| self.readers(*phase, seen));
         // After an interruption, a member may be unhealthy for lack of its reload.
         let readers = readers.filter(|one| !has_begun || one.reload.is_none());
@@ -285,11 +285,11 @@ impl<'p> Certificates<'p> {
             }
             None => see_status(plan, on),
         };
-        seen.must_take_certificates(problems, advice)
+        seen.ensure_certificates_usable(problems, advice)
     }
 
     fn is_needless(&self, phase: Phase) -> bool {
-        phase.changes_trust() && self.stored.keeps_roots && !self.is_broken
+        phase.changes_trust() && self.stored.has_same_roots && !self.is_broken
     }
 
     fn is_done(&self, phase: Phase, member: &Member) -> bool {
@@ -319,12 +319,12 @@ impl<'p> Certificates<'p> {
         round: &Round<'p>,
         planner: &mut Planner<'_>,
     ) -> Result<CheckedPlan, Failure> {
-        let (phase, due) = (round.phase, self.due(round, &planner.seen));
+        let (phase, due) = (round.phase, self.due(round, &planner.observed));
         let stages = match &round.work {
-            Work::LeaveOut => planner.leave_out(),
+            Work::Skip => planner.mark_skipped(),
             _ if self.is_needless(phase) => Vec::new(),
-            Work::Try(canary) => vec![self.trial(canary, &planner.seen)],
-            Work::Send => vec![Stage::of(self.deliveries(phase, &planner.seen))],
+            Work::Canary(canary) => vec![self.canary_stage(canary, &planner.observed)],
+            Work::Send => vec![Stage::of(self.deliveries(phase, &planner.observed))],
             Work::Reload(readers) => {
                 let mut stages = planner.restart(&due, Reason::Certificates, None);
                 let left = readers
@@ -339,8 +339,8 @@ impl<'p> Certificates<'p> {
             }
             Work::Restart(_) => planner.restart(&due, Reason::Certificates, None),
             Work::AwaitReloads => {
-                let left = NOTICED.saturating_sub(self.since_reloads).as_secs();
-                vec![Stage::alone(
+                let left = RELOAD_DELAY.saturating_sub(self.since_reloads).as_secs();
+                vec![Stage::single_step(
                     Action::AwaitReloads,
                     vec![format!("sleep {left}")],
                 )]
@@ -348,26 +348,35 @@ impl<'p> Certificates<'p> {
             Work::Check => {
                 let with_tls =
                     BTreeSet::from_iter(self.holders.iter().map(|one| &one.workload.component));
-                let all = self.plan.order.iter().map(|turn| &turn.component);
+                let all = self
+                    .plan
+                    .order
+                    .iter()
+                    .map(|start_step| &start_step.component);
                 vec![all_pass(all.filter(|name| with_tls.contains(name)))]
             }
-            Work::Verify(_) => vec![self.verification(&planner.seen)],
+            Work::Verify(_) => vec![self.verification(&planner.observed)],
         };
         planner.checked(stages)
     }
 
     /// The lines that wait until the TLS ports of a member serve its certificate.
-    fn served(&self, holder: &Holder<'_>, member: &Member, seen: &Situation) -> Vec<String> {
+    fn served(
+        &self,
+        holder: &CertificateHolder<'_>,
+        member: &Member,
+        seen: &Situation,
+    ) -> Vec<String> {
         match seen.takes_part(member) && !seen.unroutable.contains(member.name.as_str()) {
             true => served_certificates::lines(self.on, self.plan, holder, member),
             false => Vec::new(),
         }
     }
 
-    fn trial(&self, canary: &Canary<'_>, seen: &Situation) -> Stage {
+    fn canary_stage(&self, canary: &Canary<'_>, seen: &Situation) -> Stage {
         let mut loaded = self.served(canary.holder, canary.member, seen);
         if loaded.is_empty() {
-            loaded.push(format!("sleep {}", NOTICED.as_secs()));
+            loaded.push(format!("sleep {}", RELOAD_DELAY.as_secs()));
         }
         let mut stage = canary.stage(loaded);
         stage
@@ -386,7 +395,7 @@ impl<'p> Certificates<'p> {
                 let hosts = BTreeSet::from_iter(
                     self.members(seen).into_iter().map(|one| one.host.as_str()),
                 );
-                let put = |host: &str| step(host, vec![Hosts::put(self.plan, host, &folder)]);
+                let put = |host: &str| step(host, vec![Hosts::upload(self.plan, host, &folder)]);
                 hosts.into_iter().map(put).collect()
             }
             On::K3s => {
@@ -398,13 +407,13 @@ impl<'p> Certificates<'p> {
         }
     }
 
-    fn to_pods(&self, phase: Phase, holder: &Holder<'_>) -> Vec<String> {
+    fn to_pods(&self, phase: Phase, holder: &CertificateHolder<'_>) -> Vec<String> {
         let (plan, is_trust) = (self.plan, phase.changes_trust());
         let file = if is_trust { "ca.crt" } else { Content::CHAIN };
         let mut lines = K3s::certify(plan, holder);
         let is_read =
             holder.workload.kind == Kind::Service && (is_trust || holder.tls.serves.is_some());
-        let cat = Act::Run(vec!["cat".to_owned(), format!("{}/{file}", Tls::MOUNT)]);
+        let cat = MemberAction::Run(vec!["cat".to_owned(), format!("{}/{file}", Tls::MOUNT)]);
         let members = holder.members.iter().filter(|_| is_read);
         let cats = Vec::from_iter(
             members.filter_map(|member| self.on.target().command(plan, member, &cat)),
@@ -427,7 +436,10 @@ impl<'p> Certificates<'p> {
         let mut line = planner.inside(member, reader.reload.as_deref().unwrap_or_default())?;
         // A reload may need a connection, which the certificate in use prevents.
         if self.is_broken
-            && let Some(restart) = self.on.target().command(self.plan, member, &Act::Restart)
+            && let Some(restart) =
+                self.on
+                    .target()
+                    .command(self.plan, member, &MemberAction::Restart)
         {
             line += &format!(" || {restart}");
         }

@@ -17,9 +17,9 @@ pub(crate) struct Change<'p> {
     /// Whether an application may have encrypted stored data with it.
     pub(crate) is_key: bool,
     /// Whether an earlier run has stored the new value.
-    pub(crate) has_begun: bool,
+    pub(crate) is_resumed: bool,
     /// Whether that run has also copied it, which it does only after the data store has accepted it.
-    pub(crate) is_copied: bool,
+    pub(crate) is_distributed: bool,
     /// The members that it has recreated with it.
     pub(crate) finished: BTreeSet<String>,
     pub(super) stages: Vec<Phase<'p>>,
@@ -43,8 +43,8 @@ impl<'p> Change<'p> {
             secret,
             name,
             is_key,
-            has_begun: false,
-            is_copied: false,
+            is_resumed: false,
+            is_distributed: false,
             finished: BTreeSet::new(),
             stages,
             explains,
@@ -65,13 +65,13 @@ impl<'p> Change<'p> {
         let Self { secret, name, .. } = self;
         let mut text = format!("{HEADING}{name}{HEADING:#}: {}\n", secret.purpose);
         text += &wrap(&self.explains, "  ", WIDTH);
-        for (number, Phase { says, steps }) in (1..).zip(&self.stages) {
+        for (number, Phase { description, steps }) in (1..).zip(&self.stages) {
             let members = steps.iter().map(|step| match step.workload.kind {
                 Kind::Service | Kind::Task { .. } => step.member.name.to_string(),
                 Kind::Scheduled(_) => format!("{} at its next run", step.member.name),
             });
             let members: Vec<String> = members.collect();
-            let line = format!("{number}. {says}: {}", members.join(", "));
+            let line = format!("{number}. {description}: {}", members.join(", "));
             text += &wrap(&line, "  ", WIDTH);
         }
         text + "\n"

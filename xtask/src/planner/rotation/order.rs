@@ -16,32 +16,32 @@ pub(super) struct SharedTask<'p> {
 }
 
 /// What is left of a change.
-struct Left<'p> {
-    place: usize,
+struct Remaining<'p> {
+    position: usize,
     stages: Vec<Vec<Task<'p>>>,
 }
 
 /// Every step of these changes. Where a shared restart would give a member a value too early, one change follows the other.
-pub(super) fn turns<'p>(changes: &[Change<'p>]) -> Vec<SharedTask<'p>> {
-    let mut turns = Vec::new();
+pub(super) fn ordered_steps<'p>(changes: &[Change<'p>]) -> Vec<SharedTask<'p>> {
+    let mut steps = Vec::new();
     let mut first = 0;
     while first < changes.len() {
-        let mut planned = Left::of(changes, first).all();
+        let mut planned = Remaining::of(changes, first).all();
         let mut end = first + 1;
         while end < changes.len()
-            && let Some(more) = together(changes, first..=end)
+            && let Some(more) = merge_restarts(changes, first..=end)
         {
             planned = more;
             end += 1;
         }
-        turns.extend(planned);
+        steps.extend(planned);
         first = end;
     }
-    turns
+    steps
 }
 
 /// The steps of these changes with one restart for each member; `None` if that is not possible.
-fn together<'p>(
+fn merge_restarts<'p>(
     changes: &[Change<'p>],
     places: RangeInclusive<usize>,
 ) -> Option<Vec<SharedTask<'p>>> {
@@ -51,16 +51,16 @@ fn together<'p>(
     {
         return None;
     }
-    let mut all: Vec<Left<'p>> = places.map(|place| Left::of(changes, place)).collect();
-    let mut turns = Vec::new();
+    let mut all: Vec<Remaining<'p>> = places.map(|place| Remaining::of(changes, place)).collect();
+    let mut steps = Vec::new();
     loop {
         for left in all.iter_mut().filter(|left| left.next().is_none()) {
             let count = left.stages.len();
-            turns.extend(left.take(count));
+            steps.extend(left.take(count));
         }
         all.retain(|left| !left.stages.is_empty());
         if all.is_empty() {
-            return Some(turns);
+            return Some(steps);
         }
         let next = all
             .iter()
@@ -70,19 +70,19 @@ fn together<'p>(
         let mut of = Vec::new();
         for left in &mut all {
             if let Some(told) = left.start(&step) {
-                turns.extend(told);
-                of.push(left.place);
+                steps.extend(told);
+                of.push(left.position);
             }
         }
-        turns.push(SharedTask { step, of });
+        steps.push(SharedTask { step, of });
     }
 }
 
-impl<'p> Left<'p> {
-    fn of(changes: &[Change<'p>], place: usize) -> Self {
-        let stages = changes[place].stages.iter();
+impl<'p> Remaining<'p> {
+    fn of(changes: &[Change<'p>], position: usize) -> Self {
+        let stages = changes[position].stages.iter();
         Self {
-            place,
+            position,
             stages: stages.map(|stage| stage.steps.clone()).collect(),
         }
     }
@@ -90,14 +90,14 @@ impl<'p> Left<'p> {
     /// The first stage in which members restart.
     fn next(&self) -> Option<usize> {
         let mut stages = self.stages.iter();
-        stages.position(|stage| stage.iter().any(|step| step.tells.is_none()))
+        stages.position(|stage| stage.iter().any(|step| step.update_command.is_none()))
     }
 
     /// Whether the member of this step restarts for the change, but not yet.
     fn needs_later(&self, step: &Task<'_>) -> bool {
         let later = self.next().map_or(0, |next| next + 1);
         let mut later = self.stages.iter().skip(later).flatten();
-        later.any(|later| later.tells.is_none() && later.member.name == step.member.name)
+        later.any(|later| later.update_command.is_none() && later.member.name == step.member.name)
     }
 
     /// Takes the restart of a member, if it is the turn of that. Returns what others are told before.
@@ -113,13 +113,13 @@ impl<'p> Left<'p> {
 
     /// Takes the steps of the first stages.
     fn take(&mut self, count: usize) -> Vec<SharedTask<'p>> {
-        let place = self.place;
+        let place = self.position;
         let steps = self.stages.drain(..count).flatten();
-        let turns = steps.map(|step| SharedTask {
+        let ordered_steps = steps.map(|step| SharedTask {
             step,
             of: vec![place],
         });
-        turns.collect()
+        ordered_steps.collect()
     }
 
     fn all(mut self) -> Vec<SharedTask<'p>> {

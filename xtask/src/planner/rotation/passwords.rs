@@ -6,11 +6,11 @@ use std::collections::BTreeSet;
 
 use lurus_spec::plan::{Kind, Member, Plan, Workload};
 
-use super::order::{SharedTask, turns};
+use super::order::{SharedTask, ordered_steps};
 use super::steps::{Recreation, Task};
 use super::{Change, Planner, all_pass, command};
 use crate::safety::CheckedPlan;
-use crate::safety::rotation::{Situation, must_be_healthy, must_rotate_any, see_status};
+use crate::safety::rotation::{Situation, ensure_any_rotated, ensure_healthy, see_status};
 use crate::step::{Action, Reason, Stage};
 use crate::system::outcome::Failure;
 use crate::system::target::On;
@@ -29,13 +29,13 @@ pub(crate) struct Round<'p> {
     /// The changes that it is for.
     pub(crate) of: Vec<usize>,
     /// The changes that are complete after it.
-    pub(crate) ends: Vec<usize>,
+    pub(crate) completed: Vec<usize>,
 }
 
 enum Work<'p> {
-    LeaveOut,
+    Skip,
     /// A command in one member reads the new and the old value.
-    Tell(Task<'p>, &'p [String]),
+    Exec(Task<'p>, &'p [String]),
     /// Members of one group get the new values.
     Recreate(Recreation, Vec<(&'p Workload, &'p Member)>),
     /// Only now has every client the values that its check needs.
@@ -48,7 +48,7 @@ impl<'p> Round<'p> {
             number,
             work,
             of: of.to_vec(),
-            ends: Vec::new(),
+            completed: Vec::new(),
         }
     }
 
@@ -77,7 +77,7 @@ impl<'p> Passwords<'p> {
         // The usual ones then follow each other, and can share their restarts.
         changes.sort_by_key(Change::restarts_as_usual);
         let postponed =
-            Vec::from_iter(changes.extract_if(.., |change| is_out_of_reach(change, seen)));
+            Vec::from_iter(changes.extract_if(.., |change| is_unreachable(change, seen)));
         for change in &mut changes {
             for phase in &mut change.stages {
                 phase.steps.retain(|task| seen.takes_part(task.member));
@@ -89,17 +89,17 @@ impl<'p> Passwords<'p> {
             changes,
             postponed,
         };
-        if passwords.changes.is_empty() && !passwords.has_begun() {
-            must_rotate_any(passwords.skipped())?;
+        if passwords.changes.is_empty() && !passwords.is_resumed() {
+            ensure_any_rotated(passwords.skipped())?;
         } else {
-            passwords.must_be_ready(plan, on, seen)?;
+            passwords.ensure_ready(plan, on, seen)?;
         }
         Ok(passwords)
     }
 
-    pub(crate) fn has_begun(&self) -> bool {
+    pub(crate) fn is_resumed(&self) -> bool {
         let mut all = self.changes.iter().chain(&self.postponed);
-        all.any(|change| change.has_begun)
+        all.any(|change| change.is_resumed)
     }
 
     /// A sentence for each postponed change.
@@ -119,7 +119,7 @@ impl<'p> Passwords<'p> {
         tasks.map(|task| task.member).collect()
     }
 
-    fn must_be_ready(&self, plan: &Plan, on: On, seen: &Situation) -> Result<(), Failure> {
+    fn ensure_ready(&self, plan: &Plan, on: On, seen: &Situation) -> Result<(), Failure> {
         // The checker has to know the peers of whoever restarts.
         let restarts = self.rounds.iter().flat_map(|round| self.due(round, seen));
         let components = BTreeSet::from_iter(restarts.map(|(group, _)| &group.component));
@@ -128,25 +128,25 @@ impl<'p> Passwords<'p> {
             .filter(|(group, _)| components.contains(&group.component));
         let mut needed = Vec::from_iter(peers.map(|(_, member)| member));
         needed.extend(self.members());
-        seen.must_reach(plan, &needed)?;
+        seen.ensure_reachable(plan, &needed)?;
 
         let tasks = self.changes.iter().flat_map(|change| {
             // Members may be down because of the secret: others have issued a new one, or the last try ended here.
-            let is_cure = change.secret.given.is_some() || change.has_begun;
+            let is_cure = change.secret.given.is_some() || change.is_resumed;
             change
                 .tasks()
-                .filter(move |task| !is_cure || task.tells.is_some())
+                .filter(move |task| !is_cure || task.update_command.is_some())
         });
         let problems = seen.problems(
             &Vec::from_iter(tasks.map(|task| task.member)),
-            self.has_begun(),
+            self.is_resumed(),
         );
         let resume = command(plan.folder.as_str(), &[], on.name());
-        let advice = match self.has_begun() {
+        let advice = match self.is_resumed() {
             true => format!("fix that, and run `{resume}` to resume"),
             false => see_status(plan, on),
         };
-        must_be_healthy(&problems, &advice)
+        ensure_healthy(&problems, &advice)
     }
 
     /// The variables that a round is for.
@@ -173,7 +173,7 @@ impl<'p> Passwords<'p> {
         let is_down =
             |group: &Workload, member| group.kind == Kind::Service && seen.is_stopped(member);
         match &round.work {
-            Work::Tell(task, _) if is_down(task.workload, task.member) => {
+            Work::Exec(task, _) if is_down(task.workload, task.member) => {
                 vec![(task.workload, task.member)]
             }
             Work::Recreate(_, members) => {
@@ -181,7 +181,7 @@ impl<'p> Passwords<'p> {
                 due.retain(|&(group, one)| is_down(group, one) || !self.is_finished(round, one));
                 due
             }
-            Work::LeaveOut | Work::Tell(..) | Work::Check => Vec::new(),
+            Work::Skip | Work::Exec(..) | Work::Check => Vec::new(),
         }
     }
 
@@ -191,14 +191,17 @@ impl<'p> Passwords<'p> {
         round: &Round<'p>,
         planner: &mut Planner<'_>,
     ) -> Result<CheckedPlan, Failure> {
-        let due = self.due(round, &planner.seen);
+        let due = self.due(round, &planner.observed);
         let stages = match &round.work {
-            Work::LeaveOut => planner.leave_out(),
-            Work::Tell(task, command) => {
+            Work::Skip => planner.mark_skipped(),
+            Work::Exec(task, command) => {
                 let (member, names) = (task.member, self.names(round).join(", "));
                 let action = Action::TellSecrets(member.name.to_string(), names, task.purpose);
                 let mut stages = planner.restart(&due, Reason::Secrets, None);
-                stages.push(Stage::alone(action, vec![planner.inside(member, command)?]));
+                stages.push(Stage::single_step(
+                    action,
+                    vec![planner.inside(member, command)?],
+                ));
                 stages
             }
             Work::Recreate(Recreation::Usual | Recreation::Deferred, _) => {
@@ -223,25 +226,25 @@ impl<'p> Passwords<'p> {
 }
 
 /// Whether only hosts that are left out could make a data store accept the new value.
-fn is_out_of_reach(change: &Change<'_>, seen: &Situation) -> bool {
-    let told = Vec::from_iter(change.tasks().filter(|task| task.tells.is_some()));
+fn is_unreachable(change: &Change<'_>, seen: &Situation) -> bool {
+    let told = Vec::from_iter(change.tasks().filter(|task| task.update_command.is_some()));
     change.secret.in_data
-        && !change.is_copied
+        && !change.is_distributed
         && !told.is_empty()
         && !told.iter().any(|task| seen.takes_part(task.member))
 }
 
 fn rounds<'p>(changes: &[Change<'p>]) -> Vec<Round<'p>> {
-    let tasks = turns(changes);
+    let tasks = ordered_steps(changes);
     let chunks = Vec::from_iter(tasks.chunk_by(is_one_restart));
-    let mut rounds = vec![Round::new("first".to_owned(), Work::LeaveOut, &[])];
+    let mut rounds = vec![Round::new("first".to_owned(), Work::Skip, &[])];
     for (number, chunk) in (1..).zip(&chunks) {
         let SharedTask { step: first, of } = &chunk[0];
         let members = chunk
             .iter()
             .map(|task| (task.step.workload, task.step.member));
-        let work = match first.tells {
-            Some(command) => Work::Tell(*first, command),
+        let work = match first.update_command {
+            Some(command) => Work::Exec(*first, command),
             None => Work::Recreate(first.recreation, members.collect()),
         };
         rounds.push(Round::new(format!("{number}/{}", chunks.len()), work, of));
@@ -249,7 +252,7 @@ fn rounds<'p>(changes: &[Change<'p>]) -> Vec<Round<'p>> {
     for place in 0..changes.len() {
         // A secret that nobody reads has no round of its own.
         let last = rounds.iter().rposition(|round| round.of.contains(&place));
-        rounds[last.unwrap_or(0)].ends.push(place);
+        rounds[last.unwrap_or(0)].completed.push(place);
     }
     rounds.push(Round::new("end".to_owned(), Work::Check, &[]));
     rounds
@@ -257,7 +260,7 @@ fn rounds<'p>(changes: &[Change<'p>]) -> Vec<Round<'p>> {
 
 /// Whether two tasks belong to one rolling restart: of one group, for the same secrets.
 fn is_one_restart(one: &SharedTask<'_>, next: &SharedTask<'_>) -> bool {
-    let restarts = one.step.tells.is_none() && next.step.tells.is_none();
+    let restarts = one.step.update_command.is_none() && next.step.update_command.is_none();
     restarts
         && one.step.recreation == next.step.recreation
         && one.step.workload.name == next.step.workload.name
@@ -275,7 +278,7 @@ fn settle_deferred(changes: &mut [Change<'_>]) {
             phase.steps.retain(is_needed);
         }
         change.stages.retain(|phase| !phase.steps.is_empty());
-        let recreated = change.tasks().filter(|task| task.tells.is_none());
+        let recreated = change.tasks().filter(|task| task.update_command.is_none());
         later.extend(recreated.map(|task| task.member.name.clone()));
     }
 }

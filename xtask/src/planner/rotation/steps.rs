@@ -11,7 +11,7 @@ use lurus_spec::plan::{Kind, Member, Plan, RotationStep, Secret, Workload};
 #[derive(Clone, Debug)]
 pub(super) struct Phase<'p> {
     /// What they do.
-    pub(super) says: String,
+    pub(super) description: String,
     pub(super) steps: Vec<Task<'p>>,
 }
 
@@ -21,7 +21,7 @@ pub(super) struct Task<'p> {
     pub(super) workload: &'p Workload,
     pub(super) member: &'p Member,
     /// The command that it is told both values by; `None` if it is recreated with the new one.
-    pub(super) tells: Option<&'p [String]>,
+    pub(super) update_command: Option<&'p [String]>,
     pub(super) recreation: Recreation,
     /// The end of its title, if a member is told several things.
     pub(super) purpose: &'static str,
@@ -60,17 +60,20 @@ pub(super) fn stages<'p>(plan: &'p Plan, secret: &Secret) -> Vec<Phase<'p>> {
         ];
         return filled(stages);
     };
-    let recreated = rotation.turns.iter().flat_map(|turn| match turn {
-        RotationStep::Recreate { members, .. } => members.as_slice(),
-        RotationStep::Tell { .. } | RotationStep::RecreateClients => &[],
-    });
+    let recreated = rotation
+        .steps
+        .iter()
+        .flat_map(|rotation_step| match rotation_step {
+            RotationStep::Recreate { members, .. } => members.as_slice(),
+            RotationStep::Exec { .. } | RotationStep::RecreateClients => &[],
+        });
     let recreated: BTreeSet<&Name> = recreated.collect();
-    let of = |members: &'p [Name], tells: Option<&'p [String]>| {
+    let of = |members: &'p [Name], update_command: Option<&'p [String]>| {
         let members = members.iter().filter_map(|name| plan.member(name));
         let steps = members.map(move |(workload, member)| Task {
             workload,
             member,
-            tells,
+            update_command,
             recreation: Recreation::Usual,
             purpose: "",
         });
@@ -82,10 +85,10 @@ pub(super) fn stages<'p>(plan: &'p Plan, secret: &Secret) -> Vec<Phase<'p>> {
         (CLIENTS.to_owned(), clients.collect::<Vec<_>>())
     };
     let mut stages: Vec<(String, Vec<Task<'p>>)> = rotation
-        .turns
+        .steps
         .iter()
-        .map(|turn| match turn {
-            RotationStep::Tell {
+        .map(|rotation_step| match rotation_step {
+            RotationStep::Exec {
                 says,
                 members,
                 command,
@@ -95,7 +98,7 @@ pub(super) fn stages<'p>(plan: &'p Plan, secret: &Secret) -> Vec<Phase<'p>> {
         })
         .collect();
     // Nobody is left with the old value.
-    if !rotation.turns.contains(&RotationStep::RecreateClients) {
+    if !rotation.steps.contains(&RotationStep::RecreateClients) {
         stages.push(clients());
     }
     filled(stages)
@@ -107,24 +110,26 @@ pub(super) fn filled<'p>(
     stages: impl IntoIterator<Item = (String, Vec<Task<'p>>)>,
 ) -> Vec<Phase<'p>> {
     let stages = stages.into_iter().filter(|(_, steps)| !steps.is_empty());
-    stages.map(|(says, steps)| Phase { says, steps }).collect()
+    stages
+        .map(|(description, steps)| Phase { description, steps })
+        .collect()
 }
 
 /// Every member that reads a secret, in the order in which changes are applied; services before tasks, which use them.
 fn readers<'p>(plan: &'p Plan, secret: &SecretName) -> Vec<Task<'p>> {
     let mut readers = Vec::new();
-    for turn in &plan.order {
-        let own = plan.workloads.iter();
-        let own = own.filter(|workload| workload.component == turn.component);
-        let mut own: Vec<&Workload> = own
+    for start_step in &plan.order {
+        let workloads = plan.workloads.iter();
+        let workloads = workloads.filter(|workload| workload.component == start_step.component);
+        let mut workloads: Vec<&Workload> = workloads
             .filter(|workload| workload.secrets().any(|(name, _)| name == secret))
             .collect();
-        own.sort_by_key(|workload| workload.kind != Kind::Service);
-        for workload in own {
+        workloads.sort_by_key(|workload| workload.kind != Kind::Service);
+        for workload in workloads {
             readers.extend(workload.members.iter().map(|member| Task {
                 workload,
                 member,
-                tells: None,
+                update_command: None,
                 recreation: Recreation::Usual,
                 purpose: "",
             }));

@@ -41,7 +41,7 @@ pub(super) fn phases<'p>(
     let (told, recreated): (Vec<Task<'p>>, Vec<Task<'p>>) = usual
         .iter()
         .flat_map(|phase| &phase.steps)
-        .partition(|task| task.tells.is_some());
+        .partition(|task| task.update_command.is_some());
     let (members, clients): (Vec<_>, Vec<_>) = recreated.into_iter().partition(|task| {
         task.workload.name == secret.owner || told.iter().any(|one| one.member == task.member)
     });
@@ -87,7 +87,7 @@ pub(super) fn phases<'p>(
                 .iter()
                 .filter(|_| !followers.is_empty() && !command.is_empty())
                 .map(|task| Task {
-                    tells: Some(command),
+                    update_command: Some(command),
                     purpose,
                     ..*task
                 }),
@@ -150,7 +150,8 @@ mod tests {
         cluster.add(service("both", "@URL@ @WORD@").fill("@WORD@", primary.password()));
         let plan = &lurus_spec::compile_plans(&cluster).unwrap().plans["hosts"];
         let mut secrets = plan.secrets.iter();
-        let secret = secrets.find(|own| own.name.env_name().as_str() == "PG_APP_PASSWORD");
+        let secret =
+            secrets.find(|candidate| candidate.name.env_name().as_str() == "PG_APP_PASSWORD");
         let secret = secret.unwrap();
         let login = &plan.temporary_logins[&secret.name];
         let follows = |name: &str| {

@@ -76,12 +76,12 @@ impl Checkout {
 
     fn read_head(&self) -> Option<Revision> {
         let line = self.git(&["log", "-1", "--no-show-signature", "--format=%H %ct %s"])?;
-        let mut words = line.splitn(3, ' ');
+        let mut fields = line.splitn(3, ' ');
         let changed = uncommitted(&self.generated.join(&self.folders[0])).ok()?;
         Some(Revision {
-            hash: words.next()?.to_owned(),
-            time: words.next()?.parse().ok()?,
-            subject: words.next().unwrap_or_default().to_owned(),
+            hash: fields.next()?.to_owned(),
+            time: fields.next()?.parse().ok()?,
+            subject: fields.next().unwrap_or_default().to_owned(),
             trees: self.trees("HEAD")?,
             dirty: !changed.is_empty(),
         })

@@ -9,13 +9,13 @@ use std::path::PathBuf;
 use camino::{Utf8Path, Utf8PathBuf};
 use lurus_spec::file_tree::{FileTree, TreePath};
 
-use super::compare::{Changes, FileDiff, Found, OnDisk, as_path, compare, diff};
-use super::{Lock, Scope, SyncError, groups, whole};
+use super::compare::{Changes, DiskEntry, FileDiff, OnDisk, as_path, compare, diff};
+use super::{Lock, Scope, SyncError, groups, with_metadata};
 use crate::repo::manifest::{self, Manifest};
 
 /// The files that `gen` wrote before.
 #[derive(Debug, Default)]
-pub struct Before {
+pub struct Baseline {
     disk: OnDisk,
     /// The directory, whose manifest is compared too; `None` for a commit, whose manifest adds nothing to its files.
     dir: Option<Utf8PathBuf>,
@@ -31,16 +31,16 @@ pub struct Comparison {
     before: OnDisk,
 }
 
-impl Before {
+impl Baseline {
     /// The files of a directory. Waits for a run that writes to it; a missing directory counts as empty.
     ///
     /// # Errors
     /// The disk refuses, or the path is not a folder.
-    pub fn in_directory(tree: &FileTree, dir: &Utf8Path) -> Result<Before, SyncError> {
+    pub fn in_directory(tree: &FileTree, dir: &Utf8Path) -> Result<Baseline, SyncError> {
         let _lock = Lock::shared(dir)?;
-        let written = OnDisk::manifest(dir)?;
-        let disk = OnDisk::read(dir, tree, written)?;
-        Ok(Before {
+        let manifest = OnDisk::manifest(dir)?;
+        let disk = OnDisk::read(dir, tree, manifest)?;
+        Ok(Baseline {
             disk,
             dir: Some(dir.to_owned()),
         })
@@ -48,28 +48,28 @@ impl Before {
 
     /// The files of a commit, with their content and whether they are executable. Files that `gen` did not write are left
     /// out.
-    pub fn committed(files: impl IntoIterator<Item = (TreePath, Vec<u8>, bool)>) -> Before {
+    pub fn committed(files: impl IntoIterator<Item = (TreePath, Vec<u8>, bool)>) -> Baseline {
         let mut files: Vec<_> = files.into_iter().collect();
         let mut all = files.iter();
         let manifest = all.find(|(path, ..)| path.as_str() == manifest::NAME);
         let named = manifest.map(|(_, text, _)| Manifest::parse(&String::from_utf8_lossy(text)));
         files.retain(|(path, ..)| match &named {
-            Some(named) => named.knows(path),
+            Some(named) => named.contains(path),
             None => path.as_str().contains('/'),
         });
-        let written = Manifest::listing(files.iter().map(|(path, ..)| path));
+        let previous_manifest = Manifest::listing(files.iter().map(|(path, ..)| path));
         let entries = files.into_iter().map(|(path, content, executable)| {
-            let found = Found::File {
+            let found = DiskEntry::File {
                 content,
                 executable,
             };
             (as_path(&path).to_owned(), found)
         });
-        Before {
+        Baseline {
             disk: OnDisk {
                 exists: true,
                 entries: entries.collect(),
-                written,
+                manifest: previous_manifest,
                 is_committed: true,
             },
             dir: None,
@@ -83,7 +83,7 @@ impl Before {
 
     /// The folders in which `gen` wrote, one for each cluster.
     pub fn clusters(&self) -> BTreeSet<&str> {
-        let paths = self.disk.written.paths();
+        let paths = self.disk.manifest.paths();
         paths
             .filter(|path| self.disk.entries.contains_key(as_path(path)))
             .filter_map(|path| Some(path.as_str().split_once('/')?.0))
@@ -98,7 +98,7 @@ impl Before {
         };
         let entries = std::mem::take(&mut self.disk.entries).into_iter();
         self.disk.entries = entries.map(|(path, found)| (moved(path), found)).collect();
-        self.disk.written = std::mem::take(&mut self.disk.written).renamed(from, to);
+        self.disk.manifest = std::mem::take(&mut self.disk.manifest).renamed(from, to);
     }
 
     /// Compares the files in `scope` with a tree.
@@ -116,20 +116,20 @@ impl Before {
         scope: &Scope,
         is_shown: bool,
     ) -> Result<Comparison, SyncError> {
-        let (ours, others) = self.disk.written.split(|path| scope.holds(path));
-        self.disk.written = ours;
-        let whole = match &self.dir {
-            Some(dir) => Cow::Owned(whole(tree, dir, others)?),
+        let (ours, others) = self.disk.manifest.split(|path| scope.holds(path));
+        self.disk.manifest = ours;
+        let full_tree = match &self.dir {
+            Some(dir) => Cow::Owned(with_metadata(tree, dir, others)?),
             None => Cow::Borrowed(tree),
         };
-        let changes = compare(&whole, &self.disk);
+        let changes = compare(&full_tree, &self.disk);
         // An edited file stays on the disk, but leaves the cluster all the same, with any volumes that it has.
         let mut leaving = changes.clone();
-        leaving.stray.extend(changes.kept.iter().cloned());
+        leaving.stray.extend(changes.preserved.iter().cloned());
         Ok(Comparison {
             diffs: groups::joined(
-                diff(&whole, &self.disk, &leaving, is_shown),
-                &whole,
+                diff(&full_tree, &self.disk, &leaving, is_shown),
+                &full_tree,
                 &self.disk,
             ),
             changes,
@@ -145,7 +145,7 @@ impl Comparison {
     }
 
     /// Whether there were files in a folder.
-    pub fn had(&self, folder: &str) -> bool {
+    pub fn had_files(&self, folder: &str) -> bool {
         let mut paths = self.before.entries.keys();
         paths.any(|path| path.starts_with(folder))
     }

@@ -31,9 +31,9 @@ pub struct Changes {
     pub edited: BTreeSet<TreePath>,
     /// Written by an earlier `gen`, no longer in the tree, but edited by hand: kept, and no longer treated as written by
     /// `gen`.
-    pub kept: BTreeSet<TreePath>,
+    pub preserved: BTreeSet<TreePath>,
     /// Files that `gen` did not write, where it has to write.
-    pub in_the_way: BTreeSet<PathBuf>,
+    pub conflicts: BTreeSet<PathBuf>,
 }
 
 impl Changes {
@@ -43,7 +43,7 @@ impl Changes {
         self.stale.is_empty()
             && self.missing.is_empty()
             && self.stray.is_empty()
-            && self.in_the_way.is_empty()
+            && self.conflicts.is_empty()
     }
 
     /// The paths that a write changes.
@@ -86,16 +86,16 @@ pub(super) struct OnDisk {
     /// Whether the directory exists.
     pub(super) exists: bool,
     /// Everything in it, folders too, in the order of the paths.
-    pub(super) entries: BTreeMap<PathBuf, Found>,
+    pub(super) entries: BTreeMap<PathBuf, DiskEntry>,
     /// The files that `gen` wrote there.
-    pub(super) written: Manifest,
+    pub(super) manifest: Manifest,
     /// Committed files count as written by `gen`, even if they were edited: no work in them can be lost.
     pub(super) is_committed: bool,
 }
 
 /// The entry at one path.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Found {
+pub(super) enum DiskEntry {
     /// A real folder.
     Folder,
     /// A regular file that `gen` wrote or wants to write.
@@ -111,9 +111,9 @@ impl OnDisk {
         let missing = [ErrorKind::NotFound, ErrorKind::NotADirectory];
         match fs::read(dir.join(manifest::NAME)) {
             Ok(text) => {
-                let mut written = Manifest::parse(&String::from_utf8_lossy(&text));
-                written.add_digests(digests::recorded(dir)?);
-                Ok(written)
+                let mut manifest = Manifest::parse(&String::from_utf8_lossy(&text));
+                manifest.add_digests(digests::recorded(dir)?);
+                Ok(manifest)
             }
             Err(error) if missing.contains(&error.kind()) => Ok(Manifest::default()),
             Err(error) => Err(error.into()),
@@ -124,7 +124,7 @@ impl OnDisk {
     pub(super) fn read(
         dir: &Utf8Path,
         tree: &FileTree,
-        written: Manifest,
+        manifest: Manifest,
     ) -> Result<OnDisk, SyncError> {
         match fs::symlink_metadata(dir) {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(OnDisk::default()),
@@ -135,32 +135,32 @@ impl OnDisk {
             }
             Ok(_) => {}
         }
-        let mut to_read = paths(tree, written.paths());
+        let mut to_read = paths(tree, manifest.paths());
         to_read.insert(Path::new(manifest::NAME));
         let mut entries = BTreeMap::new();
         for entry in WalkDir::new(dir).min_depth(1) {
             let entry = entry.map_err(io::Error::from)?;
             let path = relative(entry.path(), dir);
             let found = if entry.file_type().is_dir() {
-                Found::Folder
+                DiskEntry::Folder
             } else if entry.file_type().is_file() && to_read.contains(path) {
                 let metadata = fs::symlink_metadata(entry.path())?;
-                Found::File {
+                DiskEntry::File {
                     content: fs::read(entry.path())?,
                     executable: metadata.permissions().mode() & 0o100 != 0,
                 }
             } else {
-                Found::Unread
+                DiskEntry::Unread
             };
             entries.insert(path.to_owned(), found);
         }
         let mut disk = OnDisk {
             exists: true,
             entries,
-            written,
+            manifest,
             is_committed: false,
         };
-        disk.written.add_digests(committed(dir, tree, &disk));
+        disk.manifest.add_digests(committed(dir, tree, &disk));
         Ok(disk)
     }
 
@@ -175,7 +175,7 @@ impl OnDisk {
         content.map(String::from_utf8_lossy)
     }
 
-    fn at(&self, path: &TreePath) -> Option<&Found> {
+    fn at(&self, path: &TreePath) -> Option<&DiskEntry> {
         self.entries.get(as_path(path))
     }
 }
@@ -194,8 +194,8 @@ pub(super) fn paths<'a>(
     tree: &'a FileTree,
     others: impl IntoIterator<Item = &'a TreePath>,
 ) -> BTreeSet<&'a Path> {
-    let own = tree.iter().map(|(path, _)| path);
-    own.chain(others).map(as_path).collect()
+    let paths = tree.iter().map(|(path, _)| path);
+    paths.chain(others).map(as_path).collect()
 }
 
 /// The differences between the directory and the tree.
@@ -204,32 +204,36 @@ pub(super) fn compare(tree: &FileTree, disk: &OnDisk) -> Changes {
     for (path, file) in tree.iter() {
         match disk.at(path) {
             // Files that stay in such a folder are reported as in the way below.
-            None | Some(Found::Folder) => {
+            None | Some(DiskEntry::Folder) => {
                 changes.missing.insert(path.clone());
             }
             Some(found) if found.is(file) => {}
             Some(found) => {
                 // The manifest always belongs to `gen`, and no work can be lost in it.
                 let is_lost = path.as_str() != manifest::NAME && !found.has_text_of(file);
-                if is_lost && !disk.written.knows(path) {
-                    changes.in_the_way.insert(as_path(path).to_owned());
+                if is_lost && !disk.manifest.contains(path) {
+                    changes.conflicts.insert(as_path(path).to_owned());
                     continue;
                 }
-                if is_lost && !found.is_as_written(path, disk) {
+                if is_lost && !found.is_unmodified(path, disk) {
                     changes.edited.insert(path.clone());
                 }
                 changes.stale.insert(path.clone());
             }
         }
     }
-    for path in disk.written.paths().filter(|path| tree.get(path).is_none()) {
+    for path in disk
+        .manifest
+        .paths()
+        .filter(|path| tree.get(path).is_none())
+    {
         match disk.at(path) {
-            None | Some(Found::Folder) => {}
-            Some(found) if found.is_as_written(path, disk) => {
+            None | Some(DiskEntry::Folder) => {}
+            Some(found) if found.is_unmodified(path, disk) => {
                 changes.stray.insert(path.clone());
             }
             Some(_) => {
-                changes.kept.insert(path.clone());
+                changes.preserved.insert(path.clone());
             }
         }
     }
@@ -237,39 +241,39 @@ pub(super) fn compare(tree: &FileTree, disk: &OnDisk) -> Changes {
     let files = paths(tree, []);
     let folders = files.iter().flat_map(|path| path.ancestors().skip(1));
     let folders: BTreeSet<&Path> = folders.collect();
-    for path in staying(tree, disk, &changes) {
+    for path in preserved(tree, disk, &changes) {
         let mut above = path.ancestors().skip(1);
         if folders.contains(path) || above.any(|folder| files.contains(folder)) {
-            changes.in_the_way.insert(path.to_owned());
+            changes.conflicts.insert(path.to_owned());
         }
     }
     changes
 }
 
 /// All files on disk that are carried over, because `gen` neither writes nor deletes them.
-pub(super) fn staying<'a>(
+pub(super) fn preserved<'a>(
     tree: &FileTree,
     disk: &'a OnDisk,
     changes: &Changes,
 ) -> BTreeSet<&'a Path> {
-    let gone = paths(tree, &changes.stray);
+    let removed = paths(tree, &changes.stray);
     disk.entries
         .iter()
-        .filter(|(path, found)| **found != Found::Folder && !gone.contains(path.as_path()))
+        .filter(|(path, found)| **found != DiskEntry::Folder && !removed.contains(path.as_path()))
         .map(|(path, _)| path.as_path())
         .collect()
 }
 
-impl Found {
+impl DiskEntry {
     fn content(&self) -> Option<&[u8]> {
         match self {
-            Found::File { content, .. } => Some(content),
-            Found::Folder | Found::Unread => None,
+            DiskEntry::File { content, .. } => Some(content),
+            DiskEntry::Folder | DiskEntry::Unread => None,
         }
     }
 
     fn is(&self, file: &File) -> bool {
-        matches!(self, Found::File { executable, .. } if *executable == file.executable)
+        matches!(self, DiskEntry::File { executable, .. } if *executable == file.executable)
             && self.has_text_of(file)
     }
 
@@ -277,9 +281,9 @@ impl Found {
         self.content() == Some(file.text.as_bytes())
     }
 
-    fn is_as_written(&self, path: &TreePath, disk: &OnDisk) -> bool {
+    fn is_unmodified(&self, path: &TreePath, disk: &OnDisk) -> bool {
         let content = self.content();
-        content.is_some_and(|content| disk.is_committed || disk.written.wrote(path, content))
+        content.is_some_and(|content| disk.is_committed || disk.manifest.wrote(path, content))
     }
 }
 
@@ -299,12 +303,12 @@ pub(super) fn diff(
         .map(|path| {
             let (old, new) = (disk.at(path), tree.get(path));
             let old = match old {
-                Some(Found::File {
+                Some(DiskEntry::File {
                     content,
                     executable,
                 }) => Some((String::from_utf8_lossy(content), *executable)),
                 // A link or a folder has no text, so the file that replaces it appears as new.
-                Some(Found::Folder | Found::Unread) | None => None,
+                Some(DiskEntry::Folder | DiskEntry::Unread) | None => None,
             };
             FileDiff {
                 path: path.clone(),
@@ -355,10 +359,10 @@ pub(super) fn committed(dir: &Utf8Path, tree: &FileTree, disk: &OnDisk) -> Manif
             let is_fresh = tree
                 .get(path)
                 .is_some_and(|file| file.text.as_bytes() == content);
-            !is_fresh && !disk.written.wrote(path, content)
+            !is_fresh && !disk.manifest.wrote(path, content)
         })
     };
-    let unknown: Vec<&TreePath> = disk.written.paths().filter(is_unknown).collect();
+    let unknown: Vec<&TreePath> = disk.manifest.paths().filter(is_unknown).collect();
     let versions = checked_out(dir, &unknown);
     Manifest::of_contents(versions.iter().map(|(path, text)| (*path, &text[..])))
 }

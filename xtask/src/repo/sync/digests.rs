@@ -8,13 +8,13 @@ use std::io::{self, ErrorKind, Write as _};
 use camino::Utf8Path;
 use fs_err as fs;
 
-use super::folders::beside;
+use super::folders::sibling_path;
 use crate::repo::manifest::Manifest;
 
 /// The digests that were recorded in this clone.
 pub(super) fn recorded(dir: &Utf8Path) -> io::Result<Manifest> {
     let unavailable = [ErrorKind::NotFound, ErrorKind::PermissionDenied];
-    match fs::read(beside(dir, "lock")) {
+    match fs::read(sibling_path(dir, "lock")) {
         Ok(text) => Ok(Manifest::parse(&String::from_utf8_lossy(&text))),
         Err(error) if unavailable.contains(&error.kind()) => Ok(Manifest::default()),
         Err(error) => Err(error),
@@ -25,10 +25,13 @@ pub(super) fn recorded(dir: &Utf8Path) -> io::Result<Manifest> {
 /// after a kill. The file is changed in place, because the caller holds the lock on its inode.
 pub(super) fn record<E: From<io::Error>>(
     dir: &Utf8Path,
-    written: &Manifest,
+    manifest: &Manifest,
     write: impl FnOnce() -> Result<(), E>,
 ) -> Result<(), E> {
-    let (path, text) = (beside(dir, "lock"), format!("\n{}", written.digests()));
+    let (path, text) = (
+        sibling_path(dir, "lock"),
+        format!("\n{}", manifest.digests()),
+    );
     let mut file = fs::OpenOptions::new().append(true).open(&path)?;
     file.write_all(text.as_bytes())?;
     write()?;

@@ -17,7 +17,7 @@ pub(super) fn same_inode(one: &std::fs::Metadata, other: &std::fs::Metadata) -> 
 }
 
 /// `.generated.lock` for `generated` and `lock`.
-pub(super) fn beside(dir: &Utf8Path, what: &str) -> Utf8PathBuf {
+pub(super) fn sibling_path(dir: &Utf8Path, what: &str) -> Utf8PathBuf {
     let name = dir.file_name().unwrap_or("generated");
     parent(dir).join(format!(".{name}.{what}"))
 }

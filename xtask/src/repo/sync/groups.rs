@@ -52,12 +52,12 @@ mod tests {
     use lurus_spec::file_tree::File;
 
     use super::*;
-    use crate::repo::sync::{Before, Scope};
+    use crate::repo::sync::{Baseline, Scope};
 
     const GROUP: &str = "a/k3s/groups/b.yaml";
     const MAPS: &str = "a/k3s/configmaps/b.yaml";
-    const WHOLE: &str = "# a\nkind: ServiceAccount\n---\nkind: ConfigMap\n---\nkind: Job\n";
-    const APART: &[(&str, &str)] = &[
+    const COMBINED: &str = "# a\nkind: ServiceAccount\n---\nkind: ConfigMap\n---\nkind: Job\n";
+    const SPLIT: &[(&str, &str)] = &[
         (GROUP, "# a\nkind: ServiceAccount\n---\nkind: Job\n"),
         (MAPS, "# a\nkind: ConfigMap\n"),
     ];
@@ -70,7 +70,7 @@ mod tests {
         }
         let before = before.iter();
         let before = before.map(|(name, text)| (path(name), text.as_bytes().to_vec(), false));
-        let comparison = Before::committed(before).compared(&tree, &Scope::Whole);
+        let comparison = Baseline::committed(before).compared(&tree, &Scope::All);
         let mut diffs = comparison.unwrap().diffs;
         assert_eq!((diffs.len(), diffs[0].path.as_str()), (1, GROUP));
         diffs.remove(0)
@@ -78,15 +78,15 @@ mod tests {
 
     #[test]
     fn a_config_map_that_moves_to_its_own_file_does_not_change() {
-        let diff = only_diff(&[(GROUP, WHOLE)], APART);
+        let diff = only_diff(&[(GROUP, COMBINED)], SPLIT);
         assert_eq!(diff.before, diff.after);
         assert!(diff.unified.contains(GROUP) && diff.unified.contains(MAPS));
     }
 
     #[test]
     fn a_group_comes_and_goes_with_its_config_maps() {
-        assert_eq!(only_diff(&[], APART).after.as_deref(), Some(WHOLE));
-        assert_eq!(only_diff(APART, &[]).before.as_deref(), Some(WHOLE));
-        assert_eq!(only_diff(APART, &APART[..1]).kind, Kind::Changed);
+        assert_eq!(only_diff(&[], SPLIT).after.as_deref(), Some(COMBINED));
+        assert_eq!(only_diff(SPLIT, &[]).before.as_deref(), Some(COMBINED));
+        assert_eq!(only_diff(SPLIT, &SPLIT[..1]).kind, Kind::Changed);
     }
 }

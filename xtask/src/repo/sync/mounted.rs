@@ -12,13 +12,13 @@ use std::path::{Path, PathBuf};
 use camino::Utf8Path;
 use fs_err as fs;
 
-use super::compare::{Changes, Found, OnDisk, as_path};
+use super::compare::{Changes, DiskEntry, OnDisk, as_path};
 use super::folders::{exchange, same_inode};
 
 /// Exchanges new folders for the old ones: folders without changes, and folders without subfolders after they got the new
 /// files. Both folders have the same files at that moment, so readers do not notice the exchange. Returns the outermost
 /// folders that are the same as before. If an exchange fails, the folder is simply a new one.
-pub(super) fn bring_back(
+pub(super) fn restore_folders(
     dir: &Utf8Path,
     old: &Utf8Path,
     disk: &OnDisk,
@@ -29,7 +29,7 @@ pub(super) fn bring_back(
     let mut same = BTreeSet::<PathBuf>::new();
     for (path, found) in &disk.entries {
         let inside_another = || path.ancestors().any(|folder| same.contains(folder));
-        if *found != Found::Folder || inside_another() {
+        if *found != DiskEntry::Folder || inside_another() {
             continue;
         }
         let (new, old) = (dir.as_std_path().join(path), old.as_std_path().join(path));

@@ -19,9 +19,9 @@ use rustix::io::Errno;
 use walkdir::WalkDir;
 
 use super::SyncError;
-use super::compare::{Changes, Found, OnDisk, paths, relative, staying};
-use super::folders::{beside, exchange, parent, same_inode};
-use super::mounted::bring_back;
+use super::compare::{Changes, DiskEntry, OnDisk, paths, preserved, relative};
+use super::folders::{exchange, parent, same_inode, sibling_path};
+use super::mounted::restore_folders;
 
 /// The right to replace a directory, or to read all of it, until it is dropped.
 #[derive(Debug)]
@@ -50,7 +50,7 @@ impl Lock {
         if let Some(parent) = dir.parent().filter(|parent| !parent.as_str().is_empty()) {
             fs::create_dir_all(parent)?;
         }
-        let lock = Lock::take(dir, std::fs::File::lock)?;
+        let lock = Lock::acquire(dir, std::fs::File::lock)?;
         lock.clear_leftovers()?;
         Ok(lock)
     }
@@ -62,7 +62,7 @@ impl Lock {
             io::ErrorKind::ReadOnlyFilesystem,
             io::ErrorKind::NotFound,
         ];
-        match Lock::take(dir, std::fs::File::lock_shared) {
+        match Lock::acquire(dir, std::fs::File::lock_shared) {
             Ok(lock) => Ok(Some(lock)),
             Err(error) if cannot.contains(&error.kind()) => Ok(None),
             Err(error) => Err(error.into()),
@@ -74,8 +74,11 @@ impl Lock {
         &self.dir
     }
 
-    fn take(dir: &Utf8Path, lock: impl Fn(&std::fs::File) -> io::Result<()>) -> io::Result<Lock> {
-        let path = beside(dir, "lock");
+    fn acquire(
+        dir: &Utf8Path,
+        lock: impl Fn(&std::fs::File) -> io::Result<()>,
+    ) -> io::Result<Lock> {
+        let path = sibling_path(dir, "lock");
         loop {
             let file = fs::OpenOptions::new()
                 .create(true)
@@ -97,12 +100,12 @@ impl Lock {
     }
 
     fn clear_leftovers(&self) -> io::Result<()> {
-        let old = beside(&self.dir, "old");
+        let old = sibling_path(&self.dir, "old");
         if old.exists() && fs::symlink_metadata(&self.dir).is_err() {
             fs::rename(&old, &self.dir)?;
         }
         remove_folder(&old)?;
-        remove_folder(&beside(&self.dir, "new"))
+        remove_folder(&sibling_path(&self.dir, "new"))
     }
 
     /// Makes the directory equal to `tree` in one step, and carries over the files that `gen` did not write.
@@ -116,10 +119,10 @@ impl Lock {
         if disk.exists && access(self.dir.as_str(), Access::WRITE_OK | Access::EXEC_OK).is_err() {
             return Err(SyncError::ReadOnly(self.dir.clone()));
         }
-        let staging = beside(&self.dir, "new");
+        let staging = sibling_path(&self.dir, "new");
         let replaced = self
             .build(&staging, tree, disk, changes)
-            .and_then(|()| put_in_place(&staging, &self.dir, disk.exists, swap));
+            .and_then(|()| swap_in(&staging, &self.dir, disk.exists, swap));
         let old = match replaced {
             Ok(old) => old,
             Err(error) => {
@@ -132,7 +135,7 @@ impl Lock {
         // is not needed.
         let _ = sync_folder(parent(&self.dir).as_std_path());
         if let Some(old) = old {
-            let same = bring_back(&self.dir, &old, disk, changes);
+            let same = restore_folders(&self.dir, &old, disk, changes);
             self.adopt_latecomers(&old, tree, changes, &same)
                 .map_err(|error| SyncError::LeftBehind {
                     old: old.clone(),
@@ -167,12 +170,12 @@ impl Lock {
             handle.set_permissions(Permissions::from_mode(mode))?;
             written.push(to);
         }
-        for path in staying(tree, disk, changes) {
+        for path in preserved(tree, disk, changes) {
             let [from, to] = [self.dir.as_path(), staging].map(|dir| dir.as_std_path().join(path));
             carry_over(&from, &to)?;
         }
         let folders = disk.entries.iter();
-        for (path, _) in folders.filter(|(_, found)| **found == Found::Folder) {
+        for (path, _) in folders.filter(|(_, found)| **found == DiskEntry::Folder) {
             let in_staging = staging.as_std_path().join(path);
             if is_empty_folder(path, disk) && !tree_has_file_above(tree, path) {
                 fs::create_dir_all(&in_staging)?;
@@ -235,7 +238,7 @@ impl Lock {
 }
 
 /// Moves `staging` to `dir`, and returns the new path of the old directory, if there was one.
-fn put_in_place(
+fn swap_in(
     staging: &Utf8Path,
     dir: &Utf8Path,
     exists: bool,
@@ -248,7 +251,7 @@ fn put_in_place(
         Swap::Exchange => match exchange(staging.as_std_path(), dir.as_std_path()) {
             Ok(()) => Ok(Some(staging.to_owned())),
             Err(Errno::INVAL | Errno::NOSYS | Errno::OPNOTSUPP) => {
-                put_in_place(staging, dir, exists, Swap::TwoRenames)
+                swap_in(staging, dir, exists, Swap::TwoRenames)
             }
             Err(error) => {
                 let error = io::Error::from(error);
@@ -258,7 +261,7 @@ fn put_in_place(
             }
         },
         Swap::TwoRenames => {
-            let aside = beside(dir, "old");
+            let aside = sibling_path(dir, "old");
             fs::rename(dir, &aside)?;
             if let Err(error) = fs::rename(staging, dir) {
                 fs::rename(&aside, dir)?;

@@ -10,38 +10,38 @@ use std::time::{Duration, Instant, SystemTime};
 
 use lurus_spec::plan::Cost;
 
-use super::folders::beside;
+use super::folders::sibling_path;
 use super::*;
 
 /// An empty place in which a directory `generated` can be written.
-struct Place {
+struct Fixture {
     dir: Utf8PathBuf,
     _root: tempfile::TempDir,
 }
 
-impl Place {
-    fn new() -> Place {
+impl Fixture {
+    fn new() -> Fixture {
         let root = tempfile::tempdir().unwrap();
         let dir = Utf8PathBuf::from_path_buf(root.path().join("generated")).unwrap();
-        Place { dir, _root: root }
+        Fixture { dir, _root: root }
     }
 
-    fn with(files: &[(&str, &str)]) -> Place {
-        let place = Place::new();
+    fn with(files: &[(&str, &str)]) -> Fixture {
+        let place = Fixture::new();
         place.write(files);
         place
     }
 
     #[track_caller]
     fn write(&self, files: &[(&str, &str)]) -> Outcome {
-        sync(&tree(files), &self.dir, &Scope::Whole, Mode::Write).unwrap()
+        sync(&tree(files), &self.dir, &Scope::All, Mode::Write).unwrap()
     }
 
     /// The result of a run that must not change anything.
     #[track_caller]
     fn unchanged(&self, files: &[(&str, &str)], mode: Mode) -> Result<Outcome, SyncError> {
         let before = self.everything();
-        let result = sync(&tree(files), &self.dir, &Scope::Whole, mode);
+        let result = sync(&tree(files), &self.dir, &Scope::All, mode);
         assert_eq!(self.everything(), before, "it was changed");
         result
     }
@@ -58,8 +58,8 @@ impl Place {
     }
 
     fn compared(&self, tree: &FileTree) -> Comparison {
-        let before = Before::in_directory(tree, &self.dir).unwrap();
-        before.compared(tree, &Scope::Whole).unwrap()
+        let before = Baseline::in_directory(tree, &self.dir).unwrap();
+        before.compared(tree, &Scope::All).unwrap()
     }
 
     fn put(&self, path: &str, text: &str) {
@@ -93,7 +93,7 @@ impl Place {
             .min_depth(1)
             .into_iter()
             .map(|entry| entry.unwrap().into_path())
-            .filter(|path| path != beside(&self.dir, "lock").as_std_path())
+            .filter(|path| path != sibling_path(&self.dir, "lock").as_std_path())
             .map(|path| {
                 let metadata = fs::symlink_metadata(&path).unwrap();
                 let content = match metadata.is_file() {
@@ -129,7 +129,7 @@ fn tree(files: &[(&str, &str)]) -> FileTree {
 
 #[test]
 fn a_missing_directory_is_made() {
-    let place = Place::new();
+    let place = Fixture::new();
     let files = [("a.conf", "a\n"), ("node-1/run.sh", "#!/bin/sh\n")];
     let all = Changes {
         missing: paths(&[".gitattributes", ".manifest", "a.conf", "node-1/run.sh"]),
@@ -148,7 +148,7 @@ fn a_missing_directory_is_made() {
 #[test]
 fn attributes_are_written_once_and_then_their_owners() {
     let files = [("a", "1")];
-    let place = Place::with(&files);
+    let place = Fixture::with(&files);
     let written = place.read(ATTRIBUTES).unwrap();
     assert!(written.contains("\n.manifest -diff "), "{written}");
     let listed = place.read(manifest::NAME).unwrap();
@@ -162,7 +162,7 @@ fn attributes_are_written_once_and_then_their_owners() {
 
 #[test]
 fn a_file_that_changes_changes_its_own_digest_and_not_the_manifest() {
-    let place = Place::with(&[("a", "1"), ("b", "1"), ("c", "1")]);
+    let place = Fixture::with(&[("a", "1"), ("b", "1"), ("c", "1")]);
     let listed = place.read(manifest::NAME);
     let before = place.read("../.generated.lock").unwrap();
     place.write(&[("a", "1"), ("b", "2"), ("c", "1")]);
@@ -177,7 +177,7 @@ fn a_file_that_changes_changes_its_own_digest_and_not_the_manifest() {
 #[test]
 fn an_unchanged_tree_touches_nothing() {
     let files = [("a", "1"), ("b/c", "2")];
-    let place = Place::with(&files);
+    let place = Fixture::with(&files);
     let all = ["", "a", "b", "b/c", ".manifest"];
     let before = place.inodes(all);
     assert_eq!(place.write(&files), Outcome::Fresh);
@@ -188,7 +188,7 @@ fn an_unchanged_tree_touches_nothing() {
 
 #[test]
 fn a_change_is_named_made_and_leaves_the_rest() {
-    let place = Place::with(&[
+    let place = Fixture::with(&[
         ("same", "="),
         ("changed", "1"),
         ("gone/only", "x"),
@@ -237,7 +237,7 @@ fn a_change_is_named_made_and_leaves_the_rest() {
 fn a_running_container_sees_the_new_files() {
     let config = "minimal/local/config/pg-1/patroni/patroni.yml";
     let compose = "minimal/local/docker-compose.pg-ha.yml";
-    let place = Place::with(&[(config, "1"), (compose, "1")]);
+    let place = Fixture::with(&[(config, "1"), (compose, "1")]);
     let mounted = fs::File::open(place.dir.join(config).parent().unwrap()).unwrap();
     for text in ["2", "3"] {
         place.write(&[(config, text), (compose, text)]);
@@ -250,7 +250,7 @@ fn a_running_container_sees_the_new_files() {
 #[test]
 fn a_lost_mode_is_a_change() {
     let files = [("run.sh", "x")];
-    let place = Place::with(&files);
+    let place = Fixture::with(&files);
     place.set_mode("run.sh", 0o644);
     let changes = Changes {
         stale: paths(&["run.sh"]),
@@ -266,7 +266,7 @@ fn a_lost_mode_is_a_change() {
 #[test]
 fn files_of_others_survive() {
     let files = [("a", "1"), ("node-1/b", "1")];
-    let place = Place::with(&files);
+    let place = Fixture::with(&files);
     let odd = PathBuf::from(std::ffi::OsString::from_vec(b"not utf-8 \xff".to_vec()));
     place.put(".env", "PASSWORD=x");
     place.set_mode(".env", 0o600);
@@ -295,14 +295,14 @@ fn files_of_others_survive() {
 
 #[test]
 fn an_edit_by_hand_is_replaced_where_gen_writes_and_kept_where_not() {
-    let place = Place::with(&[("a", "1"), ("b", "1"), ("c", "1")]);
+    let place = Fixture::with(&[("a", "1"), ("b", "1"), ("c", "1")]);
     place.put("a", "mine");
     place.put("b", "mine");
     let changes = Changes {
         stale: paths(&[".manifest", "a"]),
         stray: paths(&["c"]),
         edited: paths(&["a"]),
-        kept: paths(&["b"]),
+        preserved: paths(&["b"]),
         ..Changes::default()
     };
     assert_eq!(place.write(&[("a", "1")]), Outcome::Written(changes));
@@ -317,14 +317,14 @@ fn an_edit_by_hand_is_replaced_where_gen_writes_and_kept_where_not() {
 
 /// Only `a` and `b` were edited since `gen` wrote `a` to `d`.
 #[track_caller]
-fn tells_edits_apart(place: &Place) {
+fn tells_edits_apart(place: &Fixture) {
     place.put("a", "mine");
     place.put("b", "mine");
     let changes = Changes {
         stale: paths(&[".manifest", "a", "d"]),
         stray: paths(&["c"]),
         edited: paths(&["a"]),
-        kept: paths(&["b"]),
+        preserved: paths(&["b"]),
         ..Changes::default()
     };
     assert_eq!(
@@ -337,15 +337,19 @@ const FOUR: [(&str, &str); 4] = [("a", "1"), ("b", "1"), ("c", "1"), ("d", "1")]
 
 #[test]
 fn the_digests_in_the_manifest_of_an_earlier_release_count() {
-    let place = Place::with(&FOUR);
-    fs::rename(beside(&place.dir, "lock"), place.dir.join(manifest::NAME)).unwrap();
+    let place = Fixture::with(&FOUR);
+    fs::rename(
+        sibling_path(&place.dir, "lock"),
+        place.dir.join(manifest::NAME),
+    )
+    .unwrap();
     tells_edits_apart(&place);
 }
 
 #[test]
 fn a_fresh_clone_tells_edits_by_its_commit() {
-    let place = Place::with(&FOUR);
-    fs::remove_file(beside(&place.dir, "lock")).unwrap();
+    let place = Fixture::with(&FOUR);
+    fs::remove_file(sibling_path(&place.dir, "lock")).unwrap();
     place.put("notes", "mine");
     // A staged edit is still an edit.
     let commit = "git init -q && git add . && git -c user.name=a -c user.email=a@example.com commit -qm x \
@@ -361,15 +365,15 @@ fn a_fresh_clone_tells_edits_by_its_commit() {
 
 #[test]
 fn a_copy_without_git_or_digests_deletes_nothing() {
-    let place = Place::with(&FOUR);
-    fs::remove_file(beside(&place.dir, "lock")).unwrap();
+    let place = Fixture::with(&FOUR);
+    fs::remove_file(sibling_path(&place.dir, "lock")).unwrap();
     place.write(&[("a", "1")]);
     assert_eq!(place.read("b").as_deref(), Some("1"));
 }
 
 #[test]
 fn a_link_in_the_place_of_a_file_is_an_edit() {
-    let place = Place::with(&[("a", "1"), ("b", "1")]);
+    let place = Fixture::with(&[("a", "1"), ("b", "1")]);
     place.put("target", "keep");
     for name in ["a", "b"] {
         fs::remove_file(place.dir.join(name)).unwrap();
@@ -379,7 +383,7 @@ fn a_link_in_the_place_of_a_file_is_an_edit() {
         panic!("it was not written")
     };
     assert_eq!(
-        (changes.edited, changes.kept),
+        (changes.edited, changes.preserved),
         (paths(&["a"]), paths(&["b"]))
     );
     assert!(fs::symlink_metadata(place.dir.join("a")).unwrap().is_file());
@@ -394,7 +398,7 @@ fn what_is_in_the_way_is_refused() {
              {paths}\nmove or delete them, and run the command again"
         )
     };
-    let place = Place::with(&[("a", "1")]);
+    let place = Fixture::with(&[("a", "1")]);
     place.put("README.md", "mine");
     place.put("folder/notes", "mine");
     place.put("file", "mine");
@@ -415,7 +419,7 @@ fn what_is_in_the_way_is_refused() {
     let Outcome::Stale(changes) = place.check(&[("a", "1"), ("file/x", "ours")]) else {
         panic!("it is not fresh")
     };
-    assert_eq!(changes.in_the_way, BTreeSet::from([PathBuf::from("file")]));
+    assert_eq!(changes.conflicts, BTreeSet::from([PathBuf::from("file")]));
 
     // Adopting a file that already has the right content loses nothing.
     place.write(&[("a", "1"), ("README.md", "mine")]);
@@ -426,7 +430,7 @@ fn what_is_in_the_way_is_refused() {
 
 #[test]
 fn files_and_folders_can_take_each_others_place() {
-    let place = Place::with(&[("a", "file"), ("b/c", "inside"), ("b/d/e", "inside")]);
+    let place = Fixture::with(&[("a", "file"), ("b/c", "inside"), ("b/d/e", "inside")]);
     fs::create_dir_all(place.dir.join("b/empty")).unwrap();
     let other = [("a/x/y", "inside"), ("b", "file")];
     place.write(&other);
@@ -437,7 +441,7 @@ fn files_and_folders_can_take_each_others_place() {
 
 #[test]
 fn a_damaged_manifest_deletes_nothing() {
-    let place = Place::with(&[("a", "1"), ("b", "1")]);
+    let place = Fixture::with(&[("a", "1"), ("b", "1")]);
     place.put(".manifest", "<<<<<<< HEAD\n");
     place.write(&[("a", "1")]);
     assert_eq!(place.read("b").as_deref(), Some("1"));
@@ -446,7 +450,7 @@ fn a_damaged_manifest_deletes_nothing() {
 
 #[test]
 fn a_diff_shows_each_file_and_its_cost() {
-    let place = Place::with(&[
+    let place = Fixture::with(&[
         ("a.conf", "1\n2\n3\n4\n5\n"),
         ("gone", "x\n"),
         ("run", "r\n"),
@@ -478,7 +482,7 @@ fn a_diff_shows_each_file_and_its_cost() {
 
 #[test]
 fn a_directory_that_is_none_is_refused() {
-    let place = Place::new();
+    let place = Fixture::new();
     fs::write(&place.dir, "a file").unwrap();
     let refusal = "generated is not a folder; move it away (`mv generated generated.old`) and run the command again";
     assert_eq!(place.refused(&[("a", "1")]), refusal);
@@ -490,7 +494,7 @@ fn a_directory_that_is_none_is_refused() {
 
 #[test]
 fn a_read_only_directory_is_refused_unless_the_user_is_root() {
-    let place = Place::with(&[("a", "1")]);
+    let place = Fixture::with(&[("a", "1")]);
     place.set_mode("", 0o555);
     if fs::write(place.dir.join("probe"), "").is_ok() {
         place.write(&[("a", "2")]);
@@ -505,7 +509,7 @@ fn a_read_only_directory_is_refused_unless_the_user_is_root() {
 
 #[test]
 fn the_manifest_is_not_for_targets() {
-    let result = Place::new().unchanged(&[(".manifest", "mine")], Mode::Check);
+    let result = Fixture::new().unchanged(&[(".manifest", "mine")], Mode::Check);
     let Err(SyncError::Reserved(TreeError::Duplicate(_))) = result else {
         panic!("{result:?}")
     };
@@ -514,8 +518,11 @@ fn the_manifest_is_not_for_targets() {
 #[test]
 fn what_a_killed_run_left_is_cleared_away() {
     let files = [("a", "1")];
-    let place = Place::with(&files);
-    let (new, old) = (beside(&place.dir, "new"), beside(&place.dir, "old"));
+    let place = Fixture::with(&files);
+    let (new, old) = (
+        sibling_path(&place.dir, "new"),
+        sibling_path(&place.dir, "old"),
+    );
 
     // Killed while it built, in a folder that was made read-only.
     fs::create_dir_all(new.join("half")).unwrap();
@@ -536,10 +543,10 @@ fn what_a_killed_run_left_is_cleared_away() {
 #[test]
 fn what_was_saved_during_the_exchange_is_adopted() {
     let files = [("a", "new"), ("sub/b", "new")];
-    let place = Place::with(&files);
+    let place = Fixture::with(&files);
     place.put(".env", "as it was carried over");
     let lock = Lock::exclusive(&place.dir).unwrap();
-    let old = beside(&place.dir, "new");
+    let old = sibling_path(&place.dir, "new");
     let in_old = |path: &str, text: &str| {
         fs::create_dir_all(old.join(path).parent().unwrap()).unwrap();
         fs::write(old.join(path), text).unwrap();
@@ -579,7 +586,7 @@ fn large(side: char) -> FileTree {
 }
 
 fn is(side: char, dir: &Utf8Path) -> bool {
-    sync(&large(side), dir, &Scope::Whole, Mode::Check).unwrap() == Outcome::Fresh
+    sync(&large(side), dir, &Scope::All, Mode::Check).unwrap() == Outcome::Fresh
 }
 
 const CHILD: &str = "LURUS_TEST_SYNC";
@@ -617,7 +624,7 @@ fn child_process() {
     let dir = Utf8Path::new(dir);
     if task == "limited" {
         let tree = tree(&[("small", "2"), ("large", &"x".repeat(100_000))]);
-        let error = sync(&tree, dir, &Scope::Whole, Mode::Write).unwrap_err();
+        let error = sync(&tree, dir, &Scope::All, Mode::Write).unwrap_err();
         let error = error.to_string();
         assert!(error.ends_with("; nothing was changed"), "{error}");
         return;
@@ -629,7 +636,7 @@ fn child_process() {
     let sides = [large('a'), large('b')];
     println!("\n{READY}");
     for side in sides.iter().cycle() {
-        sync_by(side, dir, &Scope::Whole, Mode::Write, swap).unwrap();
+        sync_by(side, dir, &Scope::All, Mode::Write, swap).unwrap();
     }
 }
 
@@ -639,9 +646,9 @@ fn a_kill_leaves_the_old_tree_or_the_new_one() {
         ("exchange", Swap::Exchange),
         ("two-renames", Swap::TwoRenames),
     ] {
-        let place = Place::new();
+        let place = Fixture::new();
         let begin = Instant::now();
-        sync_by(&large('a'), &place.dir, &Scope::Whole, Mode::Write, swap).unwrap();
+        sync_by(&large('a'), &place.dir, &Scope::All, Mode::Write, swap).unwrap();
         let mut delay = begin.elapsed() / 4;
         place.put(".env", "PASSWORD=x");
         place.put("both/3/notes", "mine");
@@ -675,24 +682,24 @@ fn a_kill_leaves_the_old_tree_or_the_new_one() {
             assert_eq!(place.read(".env").as_deref(), Some("PASSWORD=x"));
             assert_eq!(place.read("both/3/notes").as_deref(), Some("mine"));
         }
-        sync_by(&large('a'), &place.dir, &Scope::Whole, Mode::Write, swap).unwrap();
+        sync_by(&large('a'), &place.dir, &Scope::All, Mode::Write, swap).unwrap();
         assert!(is('a', &place.dir));
         // Only the directory and its lock stay.
-        let beside = fs::read_dir(place.dir.parent().unwrap()).unwrap();
-        assert_eq!(beside.count(), 2);
+        let sibling_files = fs::read_dir(place.dir.parent().unwrap()).unwrap();
+        assert_eq!(sibling_files.count(), 2);
     }
 }
 
 #[test]
 fn two_runs_at_once_write_one_after_the_other() {
-    let place = Place::new();
-    sync(&large('a'), &place.dir, &Scope::Whole, Mode::Write).unwrap();
+    let place = Fixture::new();
+    sync(&large('a'), &place.dir, &Scope::All, Mode::Write).unwrap();
     thread::scope(|scope| {
         let writers = ['a', 'b'].map(|side| {
             let dir = &place.dir;
             scope.spawn(move || {
                 let tree = large(side);
-                (0..15).for_each(|_| drop(sync(&tree, dir, &Scope::Whole, Mode::Write).unwrap()));
+                (0..15).for_each(|_| drop(sync(&tree, dir, &Scope::All, Mode::Write).unwrap()));
             })
         });
         let mut reads = 0;
@@ -710,7 +717,7 @@ fn two_runs_at_once_write_one_after_the_other() {
 
 #[test]
 fn a_full_disk_leaves_the_old_tree() {
-    let place = Place::with(&[("small", "1"), ("large", "1")]);
+    let place = Fixture::with(&[("small", "1"), ("large", "1")]);
     place.put(".env", "PASSWORD=x");
     let before = place.everything();
     // The limit on the size of a file is met in the middle of the second one, as the end of a disk would be.
@@ -724,7 +731,7 @@ fn folder(text: &str) -> Scope {
 
 #[test]
 fn a_folder_is_written_alone() {
-    let place = Place::with(&[("a/gone", "1"), ("a/kept", "1"), ("ab", "1"), ("b/x", "1")]);
+    let place = Fixture::with(&[("a/gone", "1"), ("a/kept", "1"), ("ab", "1"), ("b/x", "1")]);
     place.put("b/x", "edited");
     place.put("a/.env", "mine");
     let alone = tree(&[("a/kept", "2"), ("a/new", "2")]);

@@ -17,13 +17,13 @@ impl Lock {
     ///
     /// # Errors
     /// The disk refuses. Each file is then in one of the two folders, and the next run moves the rest.
-    pub fn bring_along(&self, from: &str, to: &str) -> Result<Vec<TreePath>, SyncError> {
+    pub fn move_user_files(&self, from: &str, to: &str) -> Result<Vec<TreePath>, SyncError> {
         let dir = self.dir();
         let (old, new) = (dir.join(from), dir.join(to));
         if !old.is_dir() {
             return Ok(Vec::new());
         }
-        let written = OnDisk::manifest(dir)?;
+        let manifest = OnDisk::manifest(dir)?;
         let mut moved = Vec::new();
         for entry in WalkDir::new(&old).min_depth(1).contents_first(true) {
             let entry = entry.map_err(io::Error::from)?;
@@ -38,7 +38,7 @@ impl Lock {
                 continue;
             };
             let goal = dir.join(after.as_str());
-            if written.knows(&before) || fs::symlink_metadata(&goal).is_ok() {
+            if manifest.contains(&before) || fs::symlink_metadata(&goal).is_ok() {
                 continue;
             }
             fs::create_dir_all(goal.parent().unwrap_or(&new))?;

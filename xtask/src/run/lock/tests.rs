@@ -67,7 +67,7 @@ fn a_lock_is_taken_again_and_released_only_by_its_holder() {
     with_hosts(|plan, shell| {
         let other = planned(plan, shell, &["a"]);
         for _ in 0..2 {
-            other.take("ci on runner (process 1)", "today").unwrap();
+            other.acquire("ci on runner (process 1)", "today").unwrap();
         }
         let own = planned(plan, shell, &["a"]);
         let refused = format!("{:?}", own.during(|| Ok(())));
@@ -83,7 +83,9 @@ fn only_a_lock_whose_process_has_ended_here_is_taken_over() {
     let ended = expanded(&format!("{ACCOUNT} (process $$) since today"));
     assert!(!is_abandoned(&me()) && !is_abandoned(&format!("other-{ended}")));
     with_hosts(|plan, shell| {
-        planned(plan, shell, &["a"]).take(&ended, "today").unwrap();
+        planned(plan, shell, &["a"])
+            .acquire(&ended, "today")
+            .unwrap();
         planned(plan, shell, &["a"]).during(|| Ok(())).unwrap();
         assert_eq!(results(plan, shell), ["interrupted", "done"]);
     });

@@ -22,7 +22,7 @@ impl Shell<'_> {
         };
         let lock = HostLock::new(plan, self, Vec::new(), "rollout");
         Runner::new(lock, &Consent::GIVEN)
-            .run(&[phase], &mut Plain(""))
+            .run(&[phase], &mut SimpleOperation(""))
             .map(drop)
     }
 }
@@ -31,7 +31,7 @@ impl Shell<'_> {
 fn plan_of(action: Action) -> CheckedPlan {
     let plan = &minimal().plans["hosts"];
     let state = State::running(plan, |_, _| true, &[].into());
-    let stages = vec![Stage::alone(action, Vec::new())];
+    let stages = vec![Stage::single_step(action, Vec::new())];
     check(plan, On::Hosts, state, stages, Waivers::default()).unwrap()
 }
 
@@ -52,7 +52,7 @@ impl Operation for Terse {
 #[test]
 fn every_phase_is_shown_and_no_operation_can_hide_an_outage() {
     let phases = ["gateway-1", "clickhouse-1"].map(|name| Phase::of(stop(name)));
-    let listed = preview("minimal", &phases, &Plain(""));
+    let listed = preview("minimal", &phases, &SimpleOperation(""));
     for stage in stages_of(&phases) {
         assert!(listed.contains(&stage.steps[0].label()), "{listed}");
     }

@@ -22,7 +22,7 @@ fn state(down: &[&str]) -> State {
         |one: &Member| down.contains(&one.name.as_str()) || down.contains(&one.host.as_str());
     let mut state = State::running(plan(), |_, one| !is_down(one), &[].into());
     let hosts = down.iter().filter(|name| name.starts_with("node-"));
-    state.left_out = hosts.map(ToString::to_string).collect();
+    state.skipped_hosts = hosts.map(ToString::to_string).collect();
     state
 }
 
@@ -32,7 +32,7 @@ fn restart(name: &str) -> Stage {
         is_running: true,
         switches_over: true,
     };
-    Stage::alone(
+    Stage::single_step(
         Action::Restart(vec![member], Reason::Changed, Vec::new()),
         Vec::new(),
     )
@@ -86,10 +86,10 @@ fn the_first_check_does_not_stand_in_the_way_of_a_repair() {
     ready.remove(&subject("pg-2").instance);
     suspect.suspects.insert("pg-2".to_owned());
     for state in [&stuck, &suspect] {
-        let said = restarts(state.clone(), &["pg-2"], false);
+        let message = restarts(state.clone(), &["pg-2"], false);
         assert!(
-            said.starts_with("restart/pg-2 (the repair waives health-check"),
-            "{said}"
+            message.starts_with("restart/pg-2 (the repair waives health-check"),
+            "{message}"
         );
     }
     let refusal = restarts(stuck, &["pg-3"], false);
@@ -143,7 +143,7 @@ fn a_rollout_starts_members_on_a_host_whose_docker_does_not_answer_yet() {
         ..Observed::default()
     };
     let start = |state| {
-        let stage = Stage::alone(Action::Start(subject("billing-1")), Vec::new());
+        let stage = Stage::single_step(Action::Start(subject("billing-1")), Vec::new());
         checked(state, vec![stage], Waivers::default())
     };
     let rollout = start(State::before_rollout(plan(), &observed, &[].into()));
@@ -154,9 +154,9 @@ fn a_rollout_starts_members_on_a_host_whose_docker_does_not_answer_yet() {
 
 #[test]
 fn a_member_that_does_not_answer_neither_serves_nor_is_down() {
-    let said = |silent: &[&str], name| {
+    let said = |unreachable: &[&str], name| {
         let mut state = state(&[]);
-        for one in silent.iter().map(|name| subject(name)) {
+        for one in unreachable.iter().map(|name| subject(name)) {
             let group = state.groups.get_mut(&one.group).unwrap();
             group.ready.remove(&one.instance);
             group.unanswered.insert(one.instance);
@@ -164,8 +164,8 @@ fn a_member_that_does_not_answer_neither_serves_nor_is_down() {
         restarts(state, &[name], false)
     };
     assert!(said(&["pg-2"], "pg-2").starts_with("restart/pg-2"));
-    for silent in [&["pg-2"][..], &["pg-2", "pg-3"]] {
-        let refusal = said(silent, "pg-3");
+    for unreachable in [&["pg-2"][..], &["pg-2", "pg-3"]] {
+        let refusal = said(unreachable, "pg-3");
         assert!(
             refusal.contains("cannot tell whether pg is healthy (no answer from pg-2)"),
             "{refusal}"
@@ -173,8 +173,8 @@ fn a_member_that_does_not_answer_neither_serves_nor_is_down() {
     }
     let all = ["billing-1", "billing-2", "billing-3"];
     assert_eq!(said(&all[1..], "billing-2"), "restart/billing-2");
-    for silent in [&all[1..], &all[..]] {
-        let refusal = said(silent, "billing-1");
+    for unreachable in [&all[1..], &all[..]] {
+        let refusal = said(unreachable, "billing-1");
         assert!(
             refusal.starts_with("Machine(") && refusal.contains("may be the only member"),
             "{refusal}"

@@ -55,7 +55,7 @@ fn each_store_of_the_example_keeps_its_majority() {
     let plan = &minimal().plans["hosts"];
     for store in ["etcd", "nats", "consul"] {
         let mut all = plan.conditions.iter();
-        let majority = all.find(|one| one.component.as_str() == store && one.at_least == 2);
+        let majority = all.find(|one| one.component.as_str() == store && one.minimum == 2);
         let members = &majority.expect(store).of;
         let what = format!("{store} needs a majority");
         needs_one_of(plan, members[0].as_str(), members[1].as_str(), &what);
@@ -130,7 +130,7 @@ fn no_condition_of_a_built_in_component_breaks_unnoticed() {
     cluster.add(citus.workers(2).replicas(1));
     let citus = lurus_spec::compile(&cluster).unwrap();
     for plan in [&minimal().plans["hosts"], &citus.plans["hosts"]] {
-        for Condition { of, at_least, .. } in &plan.conditions {
+        for Condition { of, minimum, .. } in &plan.conditions {
             // The virtual IP has no container that a plan could stop.
             if plan.member(&of[0]).is_none() {
                 continue;
@@ -141,9 +141,9 @@ fn no_condition_of_a_built_in_component_breaks_unnoticed() {
                 let notes = stop(plan, [names, "", names], true).unwrap();
                 notes.lines().any(|note| !note.contains("switchover"))
             };
-            let spare = &names[*at_least..];
+            let spare = &names[*minimum..];
             assert!(spare.is_empty() || !is_outage(spare), "{names:?}");
-            assert!(is_outage(&names[at_least - 1..]), "{names:?}");
+            assert!(is_outage(&names[minimum - 1..]), "{names:?}");
         }
     }
 }

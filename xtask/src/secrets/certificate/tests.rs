@@ -5,10 +5,10 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use camino::Utf8Path;
 use fs_err as fs;
 
-use super::{DAY, File, Looked, Time, look};
+use super::{DAY, File, Inspection, Time, inspect_certificate};
 
 /// How long the certificates last, in days.
-const LASTS: i64 = 200;
+const VALID_DAYS: i64 = 200;
 
 fn now() -> i64 {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap();
@@ -16,19 +16,19 @@ fn now() -> i64 {
 }
 
 /// A certificate for some names that an authority signed, with the certificate of the authority and the key; all in PEM.
-struct Given {
-    own: String,
-    authority: String,
+struct TestCertificate {
+    leaf: String,
+    ca: String,
     key: String,
 }
 
 const P256: &str = "ec -pkeyopt ec_paramgen_curve:prime256v1";
 
-fn given(names: &[&str]) -> Given {
+fn issue(names: &[&str]) -> TestCertificate {
     issued(names, [P256, P256], "sha256")
 }
 
-fn issued(names: &[&str], [own_key, ca_key]: [&str; 2], hash: &str) -> Given {
+fn issued(names: &[&str], [own_key, ca_key]: [&str; 2], hash: &str) -> TestCertificate {
     let folder = tempfile::tempdir().unwrap();
     let folder = Utf8Path::from_path(folder.path()).unwrap();
     let run = |words: &str| {
@@ -50,36 +50,41 @@ fn issued(names: &[&str], [own_key, ca_key]: [&str; 2], hash: &str) -> Given {
     };
     fs::write(folder.join("names"), names).unwrap();
     run(&format!(
-        "x509 -req -{hash} -in own.csr -CA ca.crt -CAkey ca.key -CAcreateserial -days {LASTS} -extfile names -out own.crt"
+        "x509 -req -{hash} -in own.csr -CA ca.crt -CAkey ca.key -CAcreateserial -days {VALID_DAYS} -extfile names -out own.crt"
     ));
     let read = |name: &str| fs::read_to_string(folder.join(name)).unwrap();
-    Given {
-        own: read("own.crt"),
-        authority: read("ca.crt"),
+    TestCertificate {
+        leaf: read("own.crt"),
+        ca: read("ca.crt"),
         key: read("own.key"),
     }
 }
 
-impl Given {
+impl TestCertificate {
     fn chain(&self) -> String {
-        format!("{}{}", self.own, self.authority)
+        format!("{}{}", self.leaf, self.ca)
     }
 }
 
 /// What is found a number of days from now.
-fn looked(chain: impl AsRef<[u8]>, key: impl AsRef<[u8]>, names: &[&str], days: i64) -> Looked {
+fn inspect_after(
+    chain: impl AsRef<[u8]>,
+    key: impl AsRef<[u8]>,
+    names: &[&str],
+    days: i64,
+) -> Inspection {
     let file = |name, bytes| File { name, bytes };
     let (chain, key) = (
         file("tls.crt", chain.as_ref()),
         file("tls.key", key.as_ref()),
     );
     // A certificate of this second would have a day more.
-    look(chain, key, names, now() + days * DAY + 60).unwrap()
+    inspect_certificate(chain, key, names, now() + days * DAY + 60).unwrap()
 }
 
 #[track_caller]
 fn refused(chain: impl AsRef<[u8]>, key: impl AsRef<[u8]>, why: &str) {
-    let looked = looked(chain, key, &[], 0);
+    let looked = inspect_after(chain, key, &[], 0);
     assert!(
         looked.refused.iter().any(|line| line.contains(why)),
         "{looked:?}"
@@ -88,27 +93,27 @@ fn refused(chain: impl AsRef<[u8]>, key: impl AsRef<[u8]>, why: &str) {
 
 #[test]
 fn what_belongs_together_is_taken_until_its_end() {
-    let given = given(&["*.example.com", "example.com"]);
+    let provided = issue(&["*.example.com", "example.com"]);
     let names = ["*.example.com", "example.com", "shop.example.com"];
-    let good = |looked: Looked| {
-        let Looked {
+    let good = |looked: Inspection| {
+        let Inspection {
             refused, warnings, ..
         } = looked;
         assert_eq!([refused, warnings].concat(), [""; 0]);
     };
-    good(looked(given.chain(), &given.key, &names, 0));
+    good(inspect_after(provided.chain(), &provided.key, &names, 0));
     // The same files as other programs and systems save them.
     let saved = format!(
         "subject=shop\r\n\r\n{}",
-        given.chain().replace('\n', "\r\n")
+        provided.chain().replace('\n', "\r\n")
     );
-    good(looked(saved, &given.key, &names, 0));
+    good(inspect_after(saved, &provided.key, &names, 0));
 }
 
 #[test]
 fn another_key_and_other_names_are_told_at_once() {
-    let (one, other) = (given(&["shop.example.org"]), given(&[]));
-    let looked = looked(one.chain(), &other.key, &["*.example.com"], 0);
+    let (one, other) = (issue(&["shop.example.org"]), issue(&[]));
+    let looked = inspect_after(one.chain(), &other.key, &["*.example.com"], 0);
     assert!(
         looked.refused[0].contains("another certificate"),
         "{looked:?}"
@@ -121,9 +126,9 @@ fn another_key_and_other_names_are_told_at_once() {
 
 #[test]
 fn a_name_that_is_not_covered_is_told() {
-    let given = given(&["*.example.com"]);
+    let provided = issue(&["*.example.com"]);
     let names = ["a.example.com", "example.com", "a.b.example.com"];
-    let looked = looked(given.chain(), &given.key, &names, 0);
+    let looked = inspect_after(provided.chain(), &provided.key, &names, 0);
     assert_eq!(looked.refused, [""; 0]);
     assert_eq!(
         looked.warnings,
@@ -133,12 +138,12 @@ fn a_name_that_is_not_covered_is_told() {
 
 #[test]
 fn a_chain_has_to_be_whole_and_in_order() {
-    let one = given(&["a.example.com"]);
-    let warned = |chain: &str| looked(chain, &one.key, &[], 0).warnings.concat();
-    assert!(warned(&one.own).contains("lacks the certificate of CN=Authority"));
-    assert!(warned(&format!("{}{}", one.own, one.own)).contains("comes where"));
+    let one = issue(&["a.example.com"]);
+    let warned = |chain: &str| inspect_after(chain, &one.key, &[], 0).warnings.concat();
+    assert!(warned(&one.leaf).contains("lacks the certificate of CN=Authority"));
+    assert!(warned(&format!("{}{}", one.leaf, one.leaf)).contains("comes where"));
     refused(
-        format!("{}{}", one.authority, one.own),
+        format!("{}{}", one.ca, one.leaf),
         &one.key,
         "has to come first",
     );
@@ -146,16 +151,16 @@ fn a_chain_has_to_be_whole_and_in_order() {
 
 #[test]
 fn the_end_is_told_before_it_comes() {
-    let given = given(&[]);
+    let provided = issue(&[]);
     let warned = |days: i64| {
-        looked(given.chain(), &given.key, &[], days)
+        inspect_after(provided.chain(), &provided.key, &[], days)
             .warnings
             .concat()
     };
-    assert_eq!(warned(LASTS - 31), "");
-    let soon = warned(LASTS - 14);
+    assert_eq!(warned(VALID_DAYS - 31), "");
+    let soon = warned(VALID_DAYS - 14);
     assert!(soon.contains(", within 14 days: renew it"), "{soon}");
-    assert!(warned(LASTS + 1).contains("certificate expired on "));
+    assert!(warned(VALID_DAYS + 1).contains("certificate expired on "));
     assert!(warned(-2).contains("it is not valid before "));
 }
 
@@ -175,8 +180,8 @@ fn a_time_is_shown_as_its_day() {
 
 #[test]
 fn files_as_people_save_them_are_told_apart() {
-    let given = given(&[]);
-    let (chain, key) = (given.chain(), &given.key);
+    let provided = issue(&[]);
+    let (chain, key) = (provided.chain(), &provided.key);
     refused(format!("\u{feff}{chain}"), key, "byte-order mark");
     refused(b"\xff\xfe-\0-\0", key, "UTF-16");
     refused(b"\x30\x82\x01\x01", key, "openssl x509 -inform der");
@@ -198,18 +203,14 @@ fn files_as_people_save_them_are_told_apart() {
 
 #[test]
 fn a_chain_with_a_part_that_is_cut_off_is_refused() {
-    let given = given(&[]);
-    let (own, key) = (&given.own, &given.key);
-    let cut: Vec<&str> = given.authority.lines().take(3).collect();
+    let provided = issue(&[]);
+    let (own, key) = (&provided.leaf, &provided.key);
+    let cut: Vec<&str> = provided.ca.lines().take(3).collect();
     let cut = cut.join("\n");
     refused(format!("{own}{cut}\n"), key, "is cut off");
-    refused(
-        format!("{own}{cut}\n{}", given.authority),
-        key,
-        "is cut off",
-    );
+    refused(format!("{own}{cut}\n{}", provided.ca), key, "is cut off");
     // As `cat` joins files without a final line break.
-    let joined = format!("{own}{}{own}", given.authority.trim_end());
+    let joined = format!("{own}{}{own}", provided.ca.trim_end());
     refused(joined, key, "is cut off");
     let bundle = own.replace("CERTIFICATE", "PKCS7");
     refused(bundle, key, "openssl pkcs7 -print_certs");
@@ -245,6 +246,9 @@ fn short_keys_and_broken_hashes_are_refused_anywhere_in_the_chain() {
     }
     for keys in [["rsa:2048", P256], [P256, &format!("{P256} -sha1")]] {
         let good = issued(&[], keys, "sha256");
-        assert_eq!(looked(good.chain(), &good.key, &[], 0).refused, [""; 0]);
+        assert_eq!(
+            inspect_after(good.chain(), &good.key, &[], 0).refused,
+            [""; 0]
+        );
     }
 }

@@ -28,13 +28,13 @@ fn described() -> Vec<Cluster> {
     vec![cluster]
 }
 
-struct Place {
+struct Fixture {
     _directory: tempfile::TempDir,
     workspace: Workspace,
     compiled: Compiled,
 }
 
-impl Place {
+impl Fixture {
     fn new() -> Self {
         let directory = tempfile::tempdir().unwrap();
         let spec = Spec {
@@ -49,18 +49,23 @@ impl Place {
         }
     }
 
-    fn update(&self, edited: Edited) -> Result<Kept, Failure> {
+    fn update(&self, edited: EditPolicy) -> Result<StoredSecrets, Failure> {
         update(
             &self.workspace,
             &self.compiled,
             Scope::Deployed,
-            Absent::Named,
+            MissingPolicy::Named,
             edited,
         )
     }
 
-    fn up(&self) -> Result<Kept, Failure> {
-        keep(&self.workspace, &self.compiled, Scope::Local, Absent::Named)
+    fn up(&self) -> Result<StoredSecrets, Failure> {
+        reconcile(
+            &self.workspace,
+            &self.compiled,
+            Scope::Local,
+            MissingPolicy::Named,
+        )
     }
 
     /// What `up` says about values that `local` shares.
@@ -71,9 +76,9 @@ impl Place {
 
     /// Writes the files as 0.2.0 did, with one store for all targets, and returns its values.
     fn as_released(&self) -> BTreeMap<String, String> {
-        self.update(Edited::Refused).unwrap();
+        self.update(EditPolicy::Refused).unwrap();
         self.edit("PG_APP_PASSWORD", "it's 50% $off");
-        let values = self.update(Edited::Refused).unwrap().values;
+        let values = self.update(EditPolicy::Refused).unwrap().values;
         copy(&self.compiled, &self.path(""), &values, |_| true, |_| false).unwrap();
         values
     }
@@ -101,18 +106,24 @@ impl Place {
 
 #[test]
 fn a_given_password_reaches_its_clients_only() {
-    let place = Place::new();
-    let kept = place.update(Edited::Refused).unwrap();
-    assert!(kept.values.contains_key("WEB_SESSION"));
-    assert!(!kept.values.contains_key("PG_APP_PASSWORD"));
-    let missing = kept.missing(&place.workspace).unwrap();
+    let place = Fixture::new();
+    let stored_secrets = place.update(EditPolicy::Refused).unwrap();
+    assert!(stored_secrets.values.contains_key("WEB_SESSION"));
+    assert!(!stored_secrets.values.contains_key("PG_APP_PASSWORD"));
+    let missing = stored_secrets.missing(&place.workspace).unwrap();
     assert!(missing.contains("PG_APP_PASSWORD  the password of role app at pg.example.com"));
     assert!(!place.read(HOST).contains("PG_APP"));
 
     place.edit("PG_APP_PASSWORD", "it's 50% $off");
     let store = place.read(".env");
-    let kept = place.update(Edited::Refused).unwrap();
-    assert_eq!((kept.missing(&place.workspace), kept.made.len()), (None, 0));
+    let stored_secrets = place.update(EditPolicy::Refused).unwrap();
+    assert_eq!(
+        (
+            stored_secrets.missing(&place.workspace),
+            stored_secrets.created.len()
+        ),
+        (None, 0)
+    );
     assert_eq!(place.read(".env"), store);
     let host = place.read("hosts/node-1/.env");
     // It connects with a URL, so it does not need the unescaped password.
@@ -128,13 +139,13 @@ fn a_given_password_reaches_its_clients_only() {
 #[test]
 fn an_edited_password_of_a_running_cluster_leads_to_its_steps() {
     const NAME: &str = "NATS_APP_PASSWORD";
-    let place = Place::new();
-    place.update(Edited::Refused).unwrap();
+    let place = Fixture::new();
+    place.update(EditPolicy::Refused).unwrap();
     let old = place.value(".env", NAME);
     place.edit(NAME, "a-password-of-my-own");
-    place.update(Edited::Held).unwrap();
-    let deployed = must_be_deployed(&place.workspace, &place.compiled);
-    for result in [place.update(Edited::Refused).map(drop), deployed] {
+    place.update(EditPolicy::Held).unwrap();
+    let deployed = ensure_deployed(&place.workspace, &place.compiled);
+    for result in [place.update(EditPolicy::Refused).map(drop), deployed] {
         let Err(Failure::Machine(why)) = result else {
             panic!("a running cluster would get the password all at once");
         };
@@ -146,44 +157,50 @@ fn an_edited_password_of_a_running_cluster_leads_to_its_steps() {
         assert!(!why.contains("of-my-own") && !why.contains(&old), "{why}");
         assert_eq!(place.value(HOST, NAME), old);
     }
-    place.update(Edited::Copied).unwrap();
+    place.update(EditPolicy::Copied).unwrap();
     assert_eq!(place.value(HOST, NAME), "a-password-of-my-own");
 }
 
 /// Nothing but its service reads it.
 #[test]
 fn an_edited_secret_without_steps_is_copied() {
-    let place = Place::new();
-    place.update(Edited::Refused).unwrap();
+    let place = Fixture::new();
+    place.update(EditPolicy::Refused).unwrap();
     place.edit(
         "WEB_SESSION",
         "q1Zl3/3vYhTn+0Wm8V0T0kz4xqk2mB7e5m0yqJrXv2E=",
     );
-    place.update(Edited::Refused).unwrap();
+    place.update(EditPolicy::Refused).unwrap();
     let host = place.read(HOST);
     assert!(host.contains("WEB_SESSION='q1Zl3/3vYhTn+0Wm8V0T0kz4xqk2mB7e5m0yqJrXv2E='\n"));
 }
 
 #[test]
 fn local_has_its_own_values_and_leaves_production_alone() {
-    let place = Place::new();
-    let kept = place.up().unwrap();
-    assert!(kept.missing(&place.workspace).unwrap().contains(OWN));
+    let place = Fixture::new();
+    let stored_secrets = place.up().unwrap();
+    assert!(
+        stored_secrets
+            .missing(&place.workspace)
+            .unwrap()
+            .contains(OWN)
+    );
     assert!(!place.path(".env").exists() && !place.path("hosts").exists());
-    place.update(Edited::Refused).unwrap();
+    place.update(EditPolicy::Refused).unwrap();
     place.edit("PG_APP_PASSWORD", "that of production");
-    let production = place.update(Edited::Refused).unwrap().values;
+    let production = place.update(EditPolicy::Refused).unwrap().values;
     let store = place.read(".env");
-    assert_eq!(place.up().unwrap().values, kept.values);
+    assert_eq!(place.up().unwrap().values, stored_secrets.values);
     assert_eq!(place.read(".env"), store);
     for (name, value) in production {
         assert!(!place.read("local/.env").contains(&value), "{name}");
     }
     assert_eq!(place.warning(), None);
 
-    let edited = place
-        .read(OWN)
-        .replace(&kept.values["NATS_APP_PASSWORD"], "a-password-of-my-own");
+    let edited = place.read(OWN).replace(
+        &stored_secrets.values["NATS_APP_PASSWORD"],
+        "a-password-of-my-own",
+    );
     fs::write(place.path(OWN), edited).unwrap();
     let Err(Failure::Machine(why)) = place.up() else {
         panic!("a running cluster would get the password all at once");
@@ -196,7 +213,7 @@ fn local_has_its_own_values_and_leaves_production_alone() {
 
 #[test]
 fn an_existing_local_cluster_keeps_its_values_and_loses_what_it_does_not_declare() {
-    let mut place = Place::new();
+    let mut place = Fixture::new();
     let values = place.as_released();
     let plan = place.compiled.plans.get_mut("local").unwrap();
     plan.secrets
@@ -204,10 +221,17 @@ fn an_existing_local_cluster_keeps_its_values_and_loses_what_it_does_not_declare
     plan.workloads
         .retain(|workload| workload.name.as_str() != "web");
     let store = place.read(".env");
-    let kept = place.up().unwrap();
-    assert_eq!((kept.made.len(), kept.missing(&place.workspace)), (0, None));
+    let stored_secrets = place.up().unwrap();
+    assert_eq!(
+        (
+            stored_secrets.created.len(),
+            stored_secrets.missing(&place.workspace)
+        ),
+        (0, None)
+    );
     assert!(
-        kept.values
+        stored_secrets
+            .values
             .iter()
             .all(|(name, value)| values[name] == *value)
     );
@@ -226,8 +250,8 @@ fn an_existing_local_cluster_keeps_its_values_and_loses_what_it_does_not_declare
 
 #[test]
 fn a_renamed_secret_gets_no_new_value_unasked() {
-    let place = Place::new();
-    place.update(Edited::Refused).unwrap();
+    let place = Fixture::new();
+    place.update(EditPolicy::Refused).unwrap();
     let old = place.value(".env", "WEB_SESSION");
     let write = |from: &str, to: &str| {
         let text = place.read(".env").replace(from, to);
@@ -235,7 +259,7 @@ fn a_renamed_secret_gets_no_new_value_unasked() {
     };
     write("\nWEB_SESSION=", "\nWEB_FORMER=");
     let store = place.read(".env");
-    for edited in [Edited::Refused, Edited::Held, Edited::Copied] {
+    for edited in [EditPolicy::Refused, EditPolicy::Held, EditPolicy::Copied] {
         let Err(Failure::Machine(why)) = place.update(edited) else {
             panic!("what was encrypted with the old value is lost");
         };
@@ -245,19 +269,19 @@ fn a_renamed_secret_gets_no_new_value_unasked() {
         assert_eq!(place.value(HOST, "WEB_SESSION"), old);
     }
     write("\nWEB_FORMER=", "\n#WEB_FORMER=");
-    assert_eq!(place.update(Edited::Refused).unwrap().made.len(), 1);
+    assert_eq!(place.update(EditPolicy::Refused).unwrap().created.len(), 1);
     assert_ne!(place.value(".env", "WEB_SESSION"), old);
 }
 
 /// Passwords of NATS change with their steps, and nothing is encrypted with them.
 #[test]
 fn what_is_left_over_of_others_stops_nothing() {
-    let place = Place::new();
-    place.update(Edited::Refused).unwrap();
+    let place = Fixture::new();
+    place.update(EditPolicy::Refused).unwrap();
     let text = place.read(".env");
     let text = text.replace("\nNATS_APP_PASSWORD=", "\nNATS_FORMER=");
     let text = text.replace("\nWEB_SESSION=", "\nSHOP_SESSION=");
     fs::write(place.path(".env"), text).unwrap();
     fs::remove_dir_all(place.path("hosts")).unwrap();
-    assert_eq!(place.update(Edited::Refused).unwrap().made.len(), 2);
+    assert_eq!(place.update(EditPolicy::Refused).unwrap().created.len(), 2);
 }

@@ -8,7 +8,7 @@ use lurus_spec::plan::{Plan, Secret};
 use super::super::advice::stepwise_change;
 use super::super::declared::{is_key, obstacle};
 use super::super::key_format::random;
-use super::super::store::Old;
+use super::super::store::PreviousValue;
 use super::super::value::variable;
 use crate::system::outcome::Failure;
 use crate::system::target::On;
@@ -29,7 +29,7 @@ pub(super) fn changes<'p>(
     store: &Utf8Path,
     names: &[String],
     values: &BTreeMap<String, String>,
-    begun: &BTreeMap<String, Old>,
+    begun: &BTreeMap<String, PreviousValue>,
     written: &BTreeMap<String, String>,
 ) -> Result<Vec<(&'p Secret, Values)>, Failure> {
     let secrets = plan.secrets.iter();

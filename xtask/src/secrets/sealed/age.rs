@@ -9,11 +9,11 @@ use camino::{Utf8Path, Utf8PathBuf};
 use crate::system::outcome::Failure;
 
 /// What a program printed, or the first line of its error.
-type Answer = Result<Vec<u8>, String>;
+type AgeOutput = Result<Vec<u8>, String>;
 
 /// Why a file does not open. The words of `age` are not kept, because they may quote the key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Locked {
+pub(super) enum DecryptError {
     /// It is encrypted to other keys.
     OtherKey,
     /// The identity is no private key that `age` can use.
@@ -23,12 +23,12 @@ pub(super) enum Locked {
     Damaged,
 }
 
-pub(super) fn must_be_installed() -> Result<(), Failure> {
+pub(super) fn ensure_installed() -> Result<(), Failure> {
     run("age", &["--version"], b"").map(drop)
 }
 
 /// Encrypts to public keys. Unlike a recipients file, `--recipient` fails on a key that `age` does not support.
-pub(super) fn encrypt(recipients: &[&str], plain: &[u8]) -> Result<Answer, Failure> {
+pub(super) fn encrypt(recipients: &[&str], plain: &[u8]) -> Result<AgeOutput, Failure> {
     let mut arguments = vec!["--armor"];
     arguments.extend(recipients.iter().flat_map(|key| ["--recipient", key]));
     run("age", &arguments, plain)
@@ -37,7 +37,7 @@ pub(super) fn encrypt(recipients: &[&str], plain: &[u8]) -> Result<Answer, Failu
 pub(super) fn decrypt(
     identity: &Identity,
     sealed: &[u8],
-) -> Result<Result<Vec<u8>, Locked>, Failure> {
+) -> Result<Result<Vec<u8>, DecryptError>, Failure> {
     // Standard input may be needed for the identity.
     let mut copy = tempfile::NamedTempFile::new()?;
     copy.write_all(sealed)?;
@@ -49,13 +49,13 @@ pub(super) fn decrypt(
     let arguments = ["--decrypt", "--identity", source, file.as_str()];
     Ok(run("age", &arguments, input.as_bytes())?.map_err(|why| {
         if why.starts_with("reading \"") {
-            Locked::BadIdentity
+            DecryptError::BadIdentity
         } else if why.contains("no identity matched") || why.contains("did not match") {
-            Locked::OtherKey
+            DecryptError::OtherKey
         } else if why.contains("passphrase") || why.contains("password") {
-            Locked::Passphrase
+            DecryptError::Passphrase
         } else {
-            Locked::Damaged
+            DecryptError::Damaged
         }
     }))
 }
@@ -85,7 +85,7 @@ pub(super) fn is_complete(file: &[u8]) -> bool {
         && !file.contains(&b'<')
 }
 
-fn run(program: &str, arguments: &[&str], input: &[u8]) -> Result<Answer, Failure> {
+fn run(program: &str, arguments: &[&str], input: &[u8]) -> Result<AgeOutput, Failure> {
     let mut command = Command::new(program);
     command.args(arguments).stdin(Stdio::piped());
     command.stdout(Stdio::piped()).stderr(Stdio::piped());
@@ -106,8 +106,8 @@ fn run(program: &str, arguments: &[&str], input: &[u8]) -> Result<Answer, Failur
     if output.status.success() {
         return Ok(Ok(output.stdout));
     }
-    let said = String::from_utf8_lossy(&output.stderr);
-    let why = said.lines().find_map(|line| line.split_once("error: "));
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    let why = stderr.lines().find_map(|line| line.split_once("error: "));
     Ok(Err(why.map_or_else(
         || output.status.to_string(),
         |(_, why)| why.to_owned(),

@@ -7,7 +7,7 @@ use camino::{Utf8Path, Utf8PathBuf};
 use fs_err as fs;
 use lurus_spec::Compiled;
 
-use super::super::file::{files_below, parent, put, read, remove_with_folders};
+use super::super::file::{files_below, parent, read, remove_with_folders, write_private};
 use super::super::provided::FOLDER;
 use super::age;
 use super::envelope::Envelope;
@@ -53,7 +53,7 @@ impl<'a> Folder<'a> {
         self.file(KEY).exists() || self.path.join(PUBLIC).exists()
     }
 
-    pub(super) fn shown(&self) -> &Utf8Path {
+    pub(super) fn display_path(&self) -> &Utf8Path {
         let root = parent(&self.workspace.generated);
         self.path.strip_prefix(root).unwrap_or(&self.path)
     }
@@ -80,7 +80,7 @@ impl<'a> Folder<'a> {
     /// The readers in a text of [`READERS`].
     pub(super) fn parse_readers(&self, text: &str) -> Result<Readers, Failure> {
         readers::parse(text).map_err(|problems| {
-            let file = self.shown().join(READERS);
+            let file = self.display_path().join(READERS);
             let lines = problems.iter().map(|why| format!("\n  {file}:{why}"));
             let lines: String = lines.collect();
             Failure::Machine(format!("the list of readers cannot be used:{lines}"))
@@ -119,8 +119,8 @@ impl<'a> Folder<'a> {
                 .sealed(recipient, name, content, sealed.as_bytes());
             fs::create_dir_all(parent(&file))?;
             // After an interruption between the two, git still has the label of the old file.
-            self.put_label(name, &label)?;
-            put(&file, &sealed)?;
+            self.write_label(name, &label)?;
+            write_private(&file, &sealed)?;
             written.insert(name.clone(), (sealed, label));
         }
         Ok(written)
@@ -131,9 +131,9 @@ impl<'a> Folder<'a> {
         Ok(Label::parse(&self.text(&format!("{name}{EXTENSION}"))?))
     }
 
-    pub(super) fn put_label(&self, name: &str, label: &Label) -> Result<(), Failure> {
+    pub(super) fn write_label(&self, name: &str, label: &Label) -> Result<(), Failure> {
         if self.label(name)?.as_ref() != Some(label) {
-            put(
+            write_private(
                 &self.path.join(format!("{name}{EXTENSION}")),
                 &label.to_string(),
             )?;
@@ -176,7 +176,7 @@ impl<'a> Folder<'a> {
 
     /// A problem with a file, and how to get an earlier version.
     pub(super) fn restore(&self, name: &str, why: &str) -> String {
-        let file = format!("{}/{name}.age", self.shown());
+        let file = format!("{}/{name}.age", self.display_path());
         format!(
             "{file} {why}: find a good version with `git log -- {file}`, and run `git checkout COMMIT -- {file}`"
         )
@@ -197,7 +197,7 @@ impl<'a> Folder<'a> {
         };
         let ignored = String::from_utf8_lossy(&ignored.stdout);
         if let Some(file) = ignored.lines().find(|file| !is_stray(file)) {
-            let file = self.shown().join(file);
+            let file = self.display_path().join(file);
             return Err(Failure::Machine(format!(
                 "git ignores {file}, so nobody else would get it: delete the rule that `git check-ignore -v {file}` shows, and commit the folder"
             )));

@@ -41,7 +41,7 @@ impl<'a> History<'a> {
             Ok(Err(why)) if !why.contains("not a git repository") => {
                 return Err(Failure::Machine(format!(
                     "git cannot read the history of {}: {why}",
-                    folder.shown()
+                    folder.display_path()
                 )));
             }
             Ok(Err(_)) | Err(_) => None,
@@ -124,8 +124,8 @@ impl<'a> History<'a> {
             if sealed.contains(&b'<') {
                 self.conflicted.insert(name.clone());
             } else if is_complete(sealed) && !is_copy {
-                let own = self.versions.entry(name.clone()).or_default();
-                own.insert(
+                let versions = self.versions.entry(name.clone()).or_default();
+                versions.insert(
                     0,
                     Version {
                         revision: None,
@@ -191,7 +191,7 @@ impl<'a> History<'a> {
     }
 
     /// Fails with the name of each item that a merge or a revert has taken back, or has left in conflict.
-    pub(super) fn must_be_settled(&self) -> Result<(), Failure> {
+    pub(super) fn ensure_settled(&self) -> Result<(), Failure> {
         let lines = self.disputed().map(|name| {
             let newest = self.newest(name);
             let commits: Vec<&str> = newest
@@ -214,7 +214,7 @@ impl<'a> History<'a> {
         }
         Err(Failure::Machine(format!(
             "after a merge or a revert, {} does not have the newest secrets:{lines}\na reader runs `{}`, which brings the newest back, and commits the folder\nto keep an older value on purpose, add `--take NAME@COMMIT`",
-            self.folder.shown(),
+            self.folder.display_path(),
             self.folder.command("seal")
         )))
     }

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use camino::Utf8PathBuf;
 use lurus_spec::file_tree::digest;
 
-use super::super::file::{put, read};
+use super::super::file::{read, write_private};
 use super::super::provided::FOLDER;
 use super::folder::{Folder, create_folder};
 use super::label::Lineage;
@@ -23,7 +23,7 @@ pub(super) struct Index {
     pub(super) key_files: String,
     pub(super) items: BTreeMap<String, Digests>,
     /// The lineage of the cluster's key and of each item with a label. Unlike git's history, it survives a reset and a rebase.
-    pub(super) seen: BTreeMap<String, Lineage>,
+    pub(super) lineages: BTreeMap<String, Lineage>,
 }
 
 pub(super) struct Digests {
@@ -49,7 +49,7 @@ impl Index {
                     index.items.insert(name.to_owned(), digests);
                 }
                 ["lineage", "of", name, ref ids @ ..] => {
-                    index.seen.insert(
+                    index.lineages.insert(
                         name.to_owned(),
                         ids.iter().map(ToString::to_string).collect(),
                     );
@@ -65,14 +65,14 @@ impl Index {
         for (name, Digests { sealed, content }) in &self.items {
             text += &format!("{name} {sealed} {content}\n");
         }
-        for (name, lineage) in self.seen.iter().filter(|(_, own)| !own.is_empty()) {
+        for (name, lineage) in self.lineages.iter().filter(|(_, own)| !own.is_empty()) {
             text += &format!(
                 "lineage of {name} {}\n",
                 Vec::from_iter(lineage.iter().cloned()).join(" ")
             );
         }
         create_folder(folder, &path(folder))?;
-        put(&path(folder), &text).map(drop)
+        write_private(&path(folder), &text).map(drop)
     }
 
     pub(super) fn record(&mut self, name: &str, sealed: &[u8], content: &[u8]) {
@@ -82,18 +82,18 @@ impl Index {
     }
 
     pub(super) fn lineage(&self, name: &str) -> Lineage {
-        self.seen.get(name).cloned().unwrap_or_default()
+        self.lineages.get(name).cloned().unwrap_or_default()
     }
 
     /// Whether an item had this content.
     pub(super) fn has(&self, name: &str, content: &[u8]) -> bool {
-        let own = self.items.get(name);
-        own.is_some_and(|own| own.content == digest(content))
+        let item = self.items.get(name);
+        item.is_some_and(|item| item.content == digest(content))
     }
 
     /// Whether an item had this sealed file.
     pub(super) fn has_file(&self, name: &str, sealed: &[u8]) -> bool {
-        let own = self.items.get(name);
-        own.is_some_and(|own| own.sealed == digest(sealed))
+        let item = self.items.get(name);
+        item.is_some_and(|item| item.sealed == digest(sealed))
     }
 }

@@ -8,7 +8,7 @@ use lurus_spec::plan::{Content, Tls};
 
 use super::super::declared::by_rollout;
 use super::super::provided::FOLDER;
-use super::super::store::{earlier, with_earlier};
+use super::super::store::{previous_values, with_replaced};
 use super::super::tls;
 
 pub(super) fn is_secret(name: &str) -> bool {
@@ -58,10 +58,10 @@ pub(super) fn inherit(compiled: &Compiled, name: &str, winner: &[u8], loser: &[u
         return winner.to_vec();
     }
     let [own, other] = [winner, loser].map(String::from_utf8_lossy);
-    let lost = earlier(&other, name).chain(value(name, loser));
+    let lost = previous_values(&other, name).chain(value(name, loser));
     let lost = lost.filter(|lost| Some(*lost) != value(name, winner));
     lost.fold(own.into_owned(), |text, lost| {
-        with_earlier(&text, name, lost)
+        with_replaced(&text, name, lost)
     })
     .into_bytes()
 }

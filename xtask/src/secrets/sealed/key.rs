@@ -2,8 +2,8 @@
 
 use fs_err as fs;
 
-use super::super::file::put;
-use super::age::{self, Identity, Locked};
+use super::super::file::write_private;
+use super::age::{self, DecryptError, Identity};
 use super::folder::{Folder, KEY, PUBLIC, READERS};
 use super::identity::{self, CHOOSE};
 use super::readers::{self, Readers};
@@ -22,18 +22,18 @@ pub(super) struct ClusterKey {
 }
 
 /// What an item's file holds.
-pub(super) enum Opened {
+pub(super) enum Decrypted {
     Current(Vec<u8>),
     /// It is sealed for a key that a removed reader has.
-    Former(Vec<u8>),
+    Previous(Vec<u8>),
     /// Why it cannot be used, and what to type.
     Refused(String),
 }
 
-impl Opened {
+impl Decrypted {
     pub(super) fn content(&self) -> Option<&[u8]> {
         match self {
-            Self::Current(content) | Self::Former(content) => Some(content),
+            Self::Current(content) | Self::Previous(content) => Some(content),
             Self::Refused(_) => None,
         }
     }
@@ -49,10 +49,10 @@ impl ClusterKey {
         self
     }
 
-    /// A new key for these readers, which takes the place of `former`.
-    pub(super) fn generate(readers: Readers, former: Option<Self>) -> Result<Self, Failure> {
+    /// A new key for these readers, which takes the place of `previous`.
+    pub(super) fn generate(readers: Readers, previous: Option<Self>) -> Result<Self, Failure> {
         let mut private = vec![age::generate()?];
-        private.extend(former.into_iter().flat_map(|key| key.private));
+        private.extend(previous.into_iter().flat_map(|key| key.private));
         Self::new(private, readers)?
             .ok_or_else(|| Failure::Machine("age-keygen rejects its own key".to_owned()))
     }
@@ -92,19 +92,19 @@ impl ClusterKey {
             self.recipient,
             self.lines_of_readers()
         );
-        put(&folder.path.join(PUBLIC), &text).map(drop)
+        write_private(&folder.path.join(PUBLIC), &text).map(drop)
     }
 
     /// Fails unless the files that anybody can edit say the same as this key.
-    pub(super) fn must_match(&self, folder: &Folder<'_>) -> Result<(), Failure> {
-        must_be_confirmed(folder, &self.readers)?;
+    pub(super) fn ensure_matches(&self, folder: &Folder<'_>) -> Result<(), Failure> {
+        ensure_confirmed(folder, &self.readers)?;
         match published(folder)? == self.recipient {
             true => Ok(()),
             false => Err(wrong_public_key(folder)),
         }
     }
 
-    pub(super) fn open(&self, folder: &Folder<'_>, name: &str) -> Result<Opened, Failure> {
+    pub(super) fn open(&self, folder: &Folder<'_>, name: &str) -> Result<Decrypted, Failure> {
         self.open_file(folder, name, &fs::read(folder.file(name))?)
     }
 
@@ -113,21 +113,21 @@ impl ClusterKey {
         folder: &Folder<'_>,
         name: &str,
         sealed: &[u8],
-    ) -> Result<Opened, Failure> {
+    ) -> Result<Decrypted, Failure> {
         for (index, key) in self.private.iter().enumerate() {
             let plain = match age::decrypt(&Identity::Text(key.clone()), sealed)? {
                 Ok(plain) => plain,
-                Err(Locked::OtherKey) => continue,
-                Err(_) => return Ok(Opened::Refused(folder.damaged(name))),
+                Err(DecryptError::OtherKey) => continue,
+                Err(_) => return Ok(Decrypted::Refused(folder.damaged(name))),
             };
             return Ok(match folder.content(name, &plain) {
-                Ok(content) if index == 0 => Opened::Current(content),
-                Ok(content) => Opened::Former(content),
-                Err(why) => Opened::Refused(why),
+                Ok(content) if index == 0 => Decrypted::Current(content),
+                Ok(content) => Decrypted::Previous(content),
+                Err(why) => Decrypted::Refused(why),
             });
         }
         let why = "is sealed for a key that this cluster does not have";
-        Ok(Opened::Refused(folder.restore(name, why)))
+        Ok(Decrypted::Refused(folder.restore(name, why)))
     }
 }
 
@@ -140,27 +140,27 @@ pub(super) fn published(folder: &Folder<'_>) -> Result<String, Failure> {
     else {
         return Err(wrong_public_key(folder));
     };
-    must_be_confirmed(folder, &confirmed)?;
+    ensure_confirmed(folder, &confirmed)?;
     Ok(recipient)
 }
 
 fn wrong_public_key(folder: &Folder<'_>) -> Failure {
     Failure::Machine(format!(
         "{}/{PUBLIC} does not belong to {KEY}.age: a reader runs `{}` to write it again",
-        folder.shown(),
+        folder.display_path(),
         folder.command("seal")
     ))
 }
 
 /// Whoever can push can edit the list, so no command follows it as a side effect.
-fn must_be_confirmed(folder: &Folder<'_>, confirmed: &Readers) -> Result<(), Failure> {
+fn ensure_confirmed(folder: &Folder<'_>, confirmed: &Readers) -> Result<(), Failure> {
     let listed = folder.readers()?;
     if listed == *confirmed {
         return Ok(());
     }
     Err(Failure::Machine(format!(
         "{}/{READERS} has changes that nobody has confirmed:\n{}if they are right, a reader ({}) runs `{}`; otherwise revert them",
-        folder.shown(),
+        folder.display_path(),
         readers::changes(confirmed, &listed),
         readers::names(confirmed),
         folder.command("seal")
@@ -216,10 +216,12 @@ impl Keyring {
                     let content = folder.content(KEY, &plain).map_err(Failure::Machine)?;
                     return ClusterKey::parse(&content)?.ok_or_else(damaged);
                 }
-                Err(Locked::Damaged) => return Err(damaged()),
-                Err(Locked::OtherKey) => "is not a reader's",
-                Err(Locked::BadIdentity) => "is not a private ssh-ed25519, ssh-rsa or age key",
-                Err(Locked::Passphrase) => "needs its passphrase, typed at a terminal",
+                Err(DecryptError::Damaged) => return Err(damaged()),
+                Err(DecryptError::OtherKey) => "is not a reader's",
+                Err(DecryptError::BadIdentity) => {
+                    "is not a private ssh-ed25519, ssh-rsa or age key"
+                }
+                Err(DecryptError::Passphrase) => "needs its passphrase, typed at a terminal",
             };
             tried.push(format!("the key from {source} {why}"));
         }

@@ -18,7 +18,7 @@ use super::history::History;
 use super::item::listed;
 use super::key::published;
 use super::label::Label;
-use crate::observe::drift::few;
+use crate::observe::drift::abbreviate;
 use crate::repo::workspace::Workspace;
 use crate::system::outcome::Failure;
 use crate::system::terminal::{WARNING, eprint};
@@ -32,7 +32,7 @@ pub(crate) fn lint(workspace: &Workspace, compiled: &Compiled) -> Result<Vec<Str
         return Ok(problems);
     }
     let history = History::read(&folder)?;
-    if let Err(Failure::Machine(why)) = history.must_be_settled() {
+    if let Err(Failure::Machine(why)) = history.ensure_settled() {
         return Ok(vec![why]);
     }
     let mut files = folder.read()?;
@@ -45,7 +45,7 @@ pub(crate) fn lint(workspace: &Workspace, compiled: &Compiled) -> Result<Vec<Str
     if !unknown.is_empty() {
         eprint(&format!(
             "{WARNING}warning:{WARNING:#} {} has files of an earlier release, which cannot be fully checked: a reader runs `{}` once, and commits the folder\n",
-            folder.shown(),
+            folder.display_path(),
             folder.command("seal")
         ));
     }
@@ -63,9 +63,9 @@ pub(crate) fn lint(workspace: &Workspace, compiled: &Compiled) -> Result<Vec<Str
         if !is_complete(sealed) {
             problems.push(folder.damaged(name));
         } else if let Some(other) = seen.insert(sealed, name) {
-            let shown = folder.shown();
+            let display_path = folder.display_path();
             problems.push(format!(
-                "{shown}/{name}.age and {other}.age are the same file: `git log --stat -- {shown}` shows which was overwritten; restore it with `git checkout COMMIT -- FILE`"
+                "{display_path}/{name}.age and {other}.age are the same file: `git log --stat -- {display_path}` shows which was overwritten; restore it with `git checkout COMMIT -- FILE`"
             ));
         }
     }
@@ -75,7 +75,7 @@ pub(crate) fn lint(workspace: &Workspace, compiled: &Compiled) -> Result<Vec<Str
             Some(from) if !files.contains_key(&name) && !logins::is_external(compiled, secret) => {
                 problems.push(format!(
                     "{} lacks {name} ({from}): pipe its value into `{} {name}`",
-                    folder.shown(),
+                    folder.display_path(),
                     folder.command("set")
                 ))
             }
@@ -91,8 +91,8 @@ pub(crate) fn lint(workspace: &Workspace, compiled: &Compiled) -> Result<Vec<Str
     if !generated.is_empty() {
         problems.push(format!(
             "{} lacks {}: a reader runs `cargo xtask secrets {}`, and commits the folder",
-            folder.shown(),
-            few(&generated),
+            folder.display_path(),
+            abbreviate(&generated),
             compiled.name
         ));
     }
@@ -108,7 +108,7 @@ fn former_key(folder: &Folder<'_>, labels: &Labels<'_>, recipient: &str) -> Opti
     (!names.is_empty()).then(|| {
         format!(
             "{} has {names} sealed for a former key: a reader runs `{}`, and commits the folder",
-            folder.shown(),
+            folder.display_path(),
             folder.command("seal")
         )
     })
@@ -125,7 +125,7 @@ fn not_deployed(compiled: &Compiled, labels: &Labels<'_>) -> Vec<String> {
         }
         let rotate = stepwise_change(cluster, &[&name], label.not_deployed.first()?);
         let mut targets = compiled.plans.iter().filter(|(target, plan)| {
-            Scope::Deployed.has(target) && plan.secrets.iter().any(|own| own.name == secret.name)
+            Scope::Deployed.has(target) && plan.secrets.iter().any(|candidate| candidate.name == secret.name)
         });
         let waits = targets.all(|(target, _)| label.not_deployed.contains(&**target));
         (waits && !by_rollout.contains(&name)).then(|| {
@@ -148,7 +148,7 @@ fn not_provided(folder: &Folder<'_>, files: &Items) -> BTreeSet<String> {
         (!is_there && !crate::secrets::provided::is_issued(folder.compiled, name.as_str())).then(|| {
             format!(
                 "{} lacks the certificate `{name}`: a reader puts {} into generated/{cluster}/{FOLDER}/{name}, runs `cargo xtask secrets {cluster}`, and commits the folder",
-                folder.shown(),
+                folder.display_path(),
                 needed.join(" and ")
             )
         })
@@ -176,7 +176,7 @@ fn certificates(
         if labels.get(&shared.ca).is_some_and(|own| own.ca != label.ca) {
             problems.push(format!(
                 "another CA has issued the certificate of {member}: a reader runs `git rm -r {}` and `cargo xtask secrets {cluster}`",
-                parent(&folder.shown().join(path))
+                parent(&folder.display_path().join(path))
             ));
         } else if !shared.accepts(member, &label.names, files.contains_key(&shared.ca_key)) {
             outdated.push(member);
@@ -185,8 +185,8 @@ fn certificates(
     if !outdated.is_empty() {
         problems.push(format!(
             "the certificates of {} on {target} need other names: a reader runs `cargo xtask secrets {cluster}`, and commits {}",
-            few(&outdated),
-            folder.shown()
+            abbreviate(&outdated),
+            folder.display_path()
         ));
     }
     problems

@@ -11,7 +11,7 @@ use super::folder::{Folder, Items, KEY, PUBLIC};
 use super::history::History;
 use super::index::Index;
 use super::item::{group, inherit, is_secret, listed, value};
-use super::key::{ClusterKey, Keyring, Opened, published};
+use super::key::{ClusterKey, Decrypted, Keyring, published};
 use super::readers::Reader;
 use super::winner::{Conflicts, Difference, Sealed, Winner, stays_removed};
 use super::working_copy;
@@ -28,10 +28,10 @@ pub(super) fn merge(
 ) -> Result<(), Failure> {
     let (compiled, root) = (folder.compiled, folder.working());
     let history = History::read(folder)?;
-    history.must_be_settled()?;
+    history.ensure_settled()?;
     let recipient = published(folder)?;
     if compiled.known_as() != compiled.name.as_str() && !Scope::Deployed.store(&root).exists() {
-        lock.bring_along(compiled.known_as(), compiled.name.as_str())?;
+        lock.move_user_files(compiled.known_as(), compiled.name.as_str())?;
     }
     let (mut index, files, ours) = (
         Index::read(folder)?,
@@ -48,13 +48,13 @@ pub(super) fn merge(
     let mut theirs = Items::new();
     if !unread.is_empty() || index.key_files != key_files {
         let key = keyring.cluster_key(folder)?;
-        key.must_match(folder)?;
+        key.ensure_matches(folder)?;
         theirs = decrypt(folder, key, &unread)?;
     }
 
     match conflicts {
-        Conflicts::Theirs => index.seen.clear(),
-        Conflicts::Ours | Conflicts::Refused => must_not_readmit(folder, &history, &index)?,
+        Conflicts::Theirs => index.lineages.clear(),
+        Conflicts::Ours | Conflicts::Refused => ensure_no_readmission(folder, &history, &index)?,
     }
 
     let mut outcome = Outcome::default();
@@ -63,7 +63,7 @@ pub(super) fn merge(
         outcome
             .restored
             .extend(index.has(name, content).then_some(name));
-        outcome.taken.insert(name.clone(), content.clone());
+        outcome.incoming.insert(name.clone(), content.clone());
     }
     for (name, own) in &ours {
         let (content, lineage) = (theirs.get(name), &history.all(name));
@@ -79,45 +79,47 @@ pub(super) fn merge(
         };
         let difference = Difference {
             is_edited: !index.has(name, own),
-            seen: &index.lineage(name),
+            lineage: &index.lineage(name),
             sealed,
         };
         match (difference.winner(conflicts), content) {
             (Winner::Theirs, Some(content)) => {
-                drop(outcome.taken.insert(name.clone(), content.clone()))
+                drop(outcome.incoming.insert(name.clone(), content.clone()))
             }
             (Winner::Theirs, None) => drop(outcome.removed.insert(name.clone())),
             (Winner::Ours, Some(content)) => drop(
                 outcome
-                    .kept
+                    .local
                     .insert(name.clone(), inherit(compiled, name, own, content)),
             ),
             (Winner::Ours, None) => {}
             (Winner::BothChanged, _) => outcome.both.push(name),
-            (Winner::WentBack, _) => outcome.back.push(name),
+            (Winner::Reverted, _) => outcome.reverted.push(name),
         }
     }
-    outcome.must_be_decided(folder)?;
+    outcome.ensure_decided(folder)?;
     outcome.write(folder, &ours)?;
 
     // An item may read back differently, if it names a target that this description lacks. That is no edit.
     let now = working_copy::read(folder)?;
     index.items.retain(|name, _| files.contains_key(name));
     index
-        .seen
+        .lineages
         .retain(|name, _| files.contains_key(name) || name == KEY);
     for (name, content) in &theirs {
-        let written = now.get(name).filter(|_| outcome.taken.contains_key(name));
+        let written = now
+            .get(name)
+            .filter(|_| outcome.incoming.contains_key(name));
         index.record(name, &files[name], written.unwrap_or(content));
-        if !outcome.kept.contains_key(name) {
-            index.seen.remove(name);
+        if !outcome.local.contains_key(name) {
+            index.lineages.remove(name);
         }
     }
     for name in files.keys().map(String::as_str).chain([KEY]) {
         // COMPAT(0.3.0): its next version of a file would not name its predecessor.
         if let Some(label) = history.current(name).filter(|label| !label.is_implied()) {
             index
-                .seen
+                .lineages
                 .entry(name.to_owned())
                 .or_default()
                 .extend(label.lineage.iter().cloned());
@@ -130,19 +132,19 @@ pub(super) fn merge(
 /// The items that differ, by what becomes of them in the working copy.
 #[derive(Default)]
 struct Outcome<'n> {
-    taken: Items,
-    kept: Items,
+    incoming: Items,
+    local: Items,
     removed: BTreeSet<String>,
     /// They were deleted from the working copy only.
     restored: Vec<&'n String>,
     both: Vec<&'n String>,
-    back: Vec<&'n String>,
+    reverted: Vec<&'n String>,
 }
 
 impl Outcome<'_> {
-    fn must_be_decided(&self, folder: &Folder<'_>) -> Result<(), Failure> {
-        let (shown, seal) = (folder.shown(), folder.command("seal"));
-        let [both, back] = [&self.both, &self.back].map(|names| listed(names.iter().copied()));
+    fn ensure_decided(&self, folder: &Folder<'_>) -> Result<(), Failure> {
+        let (shown, seal) = (folder.display_path(), folder.command("seal"));
+        let [both, back] = [&self.both, &self.reverted].map(|names| listed(names.iter().copied()));
         let mut why = String::new();
         if !both.is_empty() {
             why += &format!("both this clone and {shown} have changed {both}\n");
@@ -161,29 +163,33 @@ impl Outcome<'_> {
     }
 
     fn write(&self, folder: &Folder<'_>, ours: &Items) -> Result<(), Failure> {
-        let (mut written, mut removed) = (self.kept.clone(), self.removed.clone());
+        let (mut written, mut removed) = (self.local.clone(), self.removed.clone());
         written.retain(|name, content| ours[name] != *content);
-        written.extend(self.taken.clone());
+        written.extend(self.incoming.clone());
         // Certificates that stay need the rest of their folder, such as the next CA.
-        removed.retain(|name| self.kept.keys().all(|kept| group(kept) != group(name)));
+        removed.retain(|name| self.local.keys().all(|kept| group(kept) != group(name)));
         separate(folder.compiled, &folder.working())?;
         let backup = working_copy::write(folder, ours, &written, &removed)?;
         if folder.workspace.is_scratch() {
             return Ok(());
         }
-        let shown = folder.shown();
-        let replaced = self.taken.keys().filter(|name| ours.contains_key(*name));
+        let display_path = folder.display_path();
+        let replaced = self.incoming.keys().filter(|name| ours.contains_key(*name));
         for (verb, names, why) in [
-            ("updated", listed(replaced), format!(", from {shown}")),
+            (
+                "updated",
+                listed(replaced),
+                format!(", from {display_path}"),
+            ),
             (
                 "removed",
                 Vec::from_iter(removed).join(", "),
-                format!(", which {shown} does not have"),
+                format!(", which {display_path} does not have"),
             ),
             (
                 "restored",
                 listed(self.restored.iter().copied()),
-                format!("; to delete a secret, `git rm` its files in {shown}"),
+                format!("; to delete a secret, `git rm` its files in {display_path}"),
             ),
         ] {
             if !names.is_empty() {
@@ -193,7 +199,7 @@ impl Outcome<'_> {
         if let Some(kept) = backup.folder() {
             eprint(&format!(
                 "  this clone's earlier secrets are in {}\n",
-                folder.workspace.shown(kept)
+                folder.workspace.display_path(kept)
             ));
         }
         Ok(())
@@ -201,7 +207,7 @@ impl Outcome<'_> {
 }
 
 /// Refuses a cluster key from before a removal that this clone has seen: new values would be sealed for the removed reader.
-pub(super) fn must_not_readmit(
+pub(super) fn ensure_no_readmission(
     folder: &Folder<'_>,
     history: &History<'_>,
     index: &Index,
@@ -213,7 +219,7 @@ pub(super) fn must_not_readmit(
     let problems = back.map(|Reader { name, .. }| {
         format!(
             "{name} was removed, and can read {} again, as after a reset or a rebase: run `{} {name}`; to accept that and all sealed values, run `{} --theirs`",
-            folder.shown(),
+            folder.display_path(),
             folder.command("remove-reader"),
             folder.command("seal")
         )
@@ -225,13 +231,13 @@ fn decrypt(folder: &Folder<'_>, key: &ClusterKey, names: &[&String]) -> Result<I
     let (mut items, mut problems) = (Items::new(), Vec::new());
     for (name, opened) in names.iter().zip(each(names, |name| key.open(folder, name))) {
         match opened? {
-            Opened::Current(content) => drop(items.insert((*name).clone(), content)),
-            Opened::Former(_) => problems.push(format!(
+            Decrypted::Current(content) => drop(items.insert((*name).clone(), content)),
+            Decrypted::Previous(_) => problems.push(format!(
                 "{}/{name}.age is sealed for a former key, which a removed reader has: run `{}`, and then rotate it",
-                folder.shown(),
+                folder.display_path(),
                 folder.command("seal")
             )),
-            Opened::Refused(why) => problems.push(why),
+            Decrypted::Refused(why) => problems.push(why),
         }
     }
     refuse(problems).map(|()| items)

@@ -14,7 +14,7 @@ use super::super::scope::Scope;
 use super::folder::{Folder, READERS};
 use super::readers::{self, Readers};
 use crate::system::outcome::Failure;
-use crate::system::terminal::{GOOD, HEADING};
+use crate::system::terminal::{HEADING, SUCCESS};
 
 pub(super) fn checklist(folder: &Folder<'_>, leavers: &Readers) -> Result<String, Failure> {
     let (compiled, who) = (folder.compiled, readers::names(leavers));
@@ -59,7 +59,7 @@ pub(super) fn checklist(folder: &Folder<'_>, leavers: &Readers) -> Result<String
     }
     let mut access =
         vec!["delete their SSH keys on the hosts, and their access to the repository".to_owned()];
-    access.extend(elsewhere(folder, leavers)?);
+    access.extend(other_clusters(folder, leavers)?);
     let sections = [
         ("Take away their access", access),
         ("Rotate, on each target where the cluster runs", rotations),
@@ -80,13 +80,13 @@ pub(super) fn checklist(folder: &Folder<'_>, leavers: &Readers) -> Result<String
     let remaining = folder.readers()?;
     let who = match remaining
         .iter()
-        .any(|one| leavers.iter().any(|gone| gone.name == one.name))
+        .any(|one| leavers.iter().any(|removed| removed.name == one.name))
     {
         true => format!("the removed keys of {who}"),
         false => who,
     };
     let mut text = format!(
-        "{GOOD}removed:{GOOD:#} {who} cannot open what is sealed for {cluster} from now on, but can still read today's values in earlier commits\n"
+        "{SUCCESS}removed:{SUCCESS:#} {who} cannot open what is sealed for {cluster} from now on, but can still read today's values in earlier commits\n"
     );
     text += &format!("  remaining readers: {}\n", readers::names(&remaining));
     for (title, lines) in sections.iter().filter(|(_, lines)| !lines.is_empty()) {
@@ -97,7 +97,7 @@ pub(super) fn checklist(folder: &Folder<'_>, leavers: &Readers) -> Result<String
 }
 
 /// The other clusters of the repository that these keys still open.
-fn elsewhere(folder: &Folder<'_>, leavers: &Readers) -> Result<BTreeSet<String>, Failure> {
+fn other_clusters(folder: &Folder<'_>, leavers: &Readers) -> Result<BTreeSet<String>, Failure> {
     let mut lines = BTreeSet::new();
     for entry in parent(&folder.path).read_dir_utf8()? {
         let entry = entry?;

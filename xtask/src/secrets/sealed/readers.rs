@@ -43,8 +43,8 @@ pub(super) fn split(line: &str) -> Result<(String, String), &'static str> {
         );
     }
     let line = text_file::content(line);
-    let words: Vec<&str> = line.split_whitespace().collect();
-    let length = match words[..] {
+    let fields: Vec<&str> = line.split_whitespace().collect();
+    let length = match fields[..] {
         ["ssh-ed25519" | "ssh-rsa", data, ..] if data.starts_with("AAAA") => 2,
         // `age` does not mix post-quantum keys with others.
         [key, ..] if key.starts_with("age1") && !key.starts_with("age1pq1") => 1,
@@ -54,9 +54,9 @@ pub(super) fn split(line: &str) -> Result<(String, String), &'static str> {
             );
         }
     };
-    let comment = (length + 1..words.len()).find(|at| words[*at].starts_with('#'));
-    let name = &words[length..comment.unwrap_or(words.len())];
-    Ok((words[..length].join(" "), name.join(" ")))
+    let comment = (length + 1..fields.len()).find(|at| fields[*at].starts_with('#'));
+    let name = &fields[length..comment.unwrap_or(fields.len())];
+    Ok((fields[..length].join(" "), name.join(" ")))
 }
 
 /// The readers, or every problem after its line number.

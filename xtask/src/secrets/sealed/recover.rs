@@ -7,12 +7,12 @@ use super::super::scope::Scope;
 use super::super::tls;
 use super::folder::{Drafts, Folder};
 use super::history::History;
-use super::key::{Keyring, Opened, published};
+use super::key::{Decrypted, Keyring, published};
 use super::label::Label;
 use crate::repo::sync::Lock;
 use crate::repo::workspace::Workspace;
 use crate::system::outcome::Failure;
-use crate::system::terminal::{GOOD, WARNING, print};
+use crate::system::terminal::{SUCCESS, WARNING, print};
 
 /// Seals again what the description needs and an earlier commit had.
 pub(crate) fn recover(workspace: &Workspace, compiled: &Compiled) -> Result<(), Failure> {
@@ -34,7 +34,7 @@ pub(crate) fn recover(workspace: &Workspace, compiled: &Compiled) -> Result<(), 
     }
     let _lock = Lock::exclusive(&workspace.generated)?;
     let (history, mut keyring) = (History::read(folder)?, Keyring::default());
-    history.must_be_settled()?;
+    history.ensure_settled()?;
     let refusal = |why: String| {
         Failure::Machine(format!(
             "nothing was generated, because {why}\nif no data depends on an earlier value, run `cargo xtask secrets {} --allow-danger`",
@@ -57,7 +57,7 @@ pub(crate) fn recover(workspace: &Workspace, compiled: &Compiled) -> Result<(), 
                 continue;
             };
             let key = keyring.cluster_key(folder)?;
-            key.must_match(folder)?;
+            key.ensure_matches(folder)?;
             let opened = key.open_file(folder, name, &file)?;
             let content = opened.content().ok_or_else(|| {
                 refusal(format!(
@@ -69,9 +69,9 @@ pub(crate) fn recover(workspace: &Workspace, compiled: &Compiled) -> Result<(), 
                 (content.to_vec(), Label::replacing(history.all(name))),
             );
             said += &format!(
-                "{GOOD}restored:{GOOD:#} {name} from commit {commit}, because data may depend on it\n"
+                "{SUCCESS}restored:{SUCCESS:#} {name} from commit {commit}, because data may depend on it\n"
             );
-            if matches!(opened, Opened::Former(_)) {
+            if matches!(opened, Decrypted::Previous(_)) {
                 said += &format!(
                     "{WARNING}rotate{WARNING:#} {name}: a removed reader can open that commit\n"
                 );
@@ -84,6 +84,6 @@ pub(crate) fn recover(workspace: &Workspace, compiled: &Compiled) -> Result<(), 
     folder.write(&published(folder)?, &drafts)?;
     print(&format!(
         "{said}  to generate a new one instead, delete its file in {}, and add `--allow-danger`\n",
-        folder.shown()
+        folder.display_path()
     ))
 }

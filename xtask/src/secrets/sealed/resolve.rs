@@ -5,12 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::folder::{Drafts, Folder, KEY, READERS};
 use super::history::History;
 use super::item::{group, inherit, is_item};
-use super::key::{ClusterKey, Keyring, Opened};
+use super::key::{ClusterKey, Decrypted, Keyring};
 use super::label::{Label, id};
 use super::readers::{self, Reader};
 use super::winner::stays_removed;
 use crate::system::outcome::Failure;
-use crate::system::terminal::GOOD;
+use crate::system::terminal::SUCCESS;
 
 /// A key with the private keys and the readers of every side, and the text of `readers` without those whom one side has removed.
 pub(super) fn key(
@@ -111,13 +111,13 @@ pub(super) fn items(
             return Err(Failure::Machine(format!(
                 "nothing was changed, because {} has no {name} that this cluster's key opens: `git log -- {}/{name}.age` lists its versions",
                 revision.unwrap_or("this checkout"),
-                folder.shown()
+                folder.display_path()
             )));
         };
-        if matches!(opened, Opened::Former(_)) {
+        if matches!(opened, Decrypted::Previous(_)) {
             resolved.exposed.insert(name.to_owned());
         }
-        let losers = rivals.iter().filter_map(Opened::content);
+        let losers = rivals.iter().filter_map(Decrypted::content);
         let content = losers.fold(content.to_vec(), |own, loser| {
             inherit(folder.compiled, name, &own, loser)
         });
@@ -127,7 +127,7 @@ pub(super) fn items(
             false => format!(", its newest value; for an older one, add `--take {what}@COMMIT`"),
         };
         resolved.notes.insert(format!(
-            "{GOOD}{verb}:{GOOD:#} {what} ({}){way_back}\n",
+            "{SUCCESS}{verb}:{SUCCESS:#} {what} ({}){way_back}\n",
             history.origin(revision)?
         ));
     }

@@ -11,7 +11,7 @@ use super::history::History;
 use super::index::Index;
 use super::item::is_secret;
 use super::label::{Label, id};
-use super::merge::must_not_readmit;
+use super::merge::ensure_no_readmission;
 use super::{key, working_copy};
 use crate::repo::sync::Lock;
 use crate::repo::workspace::Workspace;
@@ -26,20 +26,20 @@ pub(crate) fn save(workspace: &Workspace, compiled: &Compiled, _: &Lock) -> Resu
         return Ok(());
     }
     let (mut index, mut items) = (Index::read(&folder)?, working_copy::read(&folder)?);
-    let gone = index.items.keys().filter(|name| !items.contains_key(*name));
+    let removed = index.items.keys().filter(|name| !items.contains_key(*name));
     // The end of a rotation deletes files; no command deletes a value.
-    let gone: Vec<String> = gone.filter(|name| !is_secret(name)).cloned().collect();
+    let removed: Vec<String> = removed.filter(|name| !is_secret(name)).cloned().collect();
     // The same value encrypts to another file each time, which would be noise in the diff.
     items.retain(|name, content| !index.has(name, content));
     let drafts = drafts(&folder, &index, items)?;
     for (name, (sealed, label)) in folder.write(&index.recipient, &drafts)? {
         index.record(&name, sealed.as_bytes(), &drafts[&name].0);
-        index.seen.insert(name, label.lineage);
+        index.lineages.insert(name, label.lineage);
     }
-    for name in gone {
+    for name in removed {
         folder.remove(&name)?;
         index.items.remove(&name);
-        index.seen.remove(&name);
+        index.lineages.remove(&name);
     }
     index.write(&folder)?;
     label_certificates(&folder)
@@ -83,7 +83,7 @@ fn label_certificates(folder: &Folder<'_>) -> Result<(), Failure> {
         issued.insert(files.ca.clone(), BTreeSet::new());
         for (name, label) in labels {
             if let Some(names) = issued.remove(name) {
-                folder.put_label(
+                folder.write_label(
                     name,
                     &Label {
                         ca: ca.clone(),
@@ -112,8 +112,8 @@ pub(crate) fn save_first(
         return Ok(false);
     }
     let history = History::read(&folder)?;
-    history.must_be_settled()?;
-    must_not_readmit(&folder, &history, &Index::read(&folder)?)?;
+    history.ensure_settled()?;
+    ensure_no_readmission(&folder, &history, &Index::read(&folder)?)?;
     if let Some(commit) = history.last_commit(name)? {
         eprint(&format!(
             "{WARNING}warning:{WARNING:#} {name} had a value before; if data depends on it, `{} --take {name}@{commit}` restores it\n",
@@ -140,18 +140,18 @@ pub(crate) fn unshared(
     }
     let (index, items) = (Index::read(&folder)?, working_copy::read(&folder)?);
     let mut edited = items.iter().filter(|(name, now)| !index.has(name, now));
-    let (cluster, shown) = (&compiled.name, folder.shown());
+    let (cluster, display_path) = (&compiled.name, folder.display_path());
     if let Some((name, _)) = edited.next() {
         return Ok(Some(Refusal::new(
             Risk::Uncommitted,
             format!("{name} was changed in this clone, and is not sealed"),
-            format!("run `cargo xtask secrets seal {cluster}`, and commit {shown}"),
+            format!("run `cargo xtask secrets seal {cluster}`, and commit {display_path}"),
         )));
     }
     Ok((folder.uncommitted()? > 0).then(|| {
         Refusal::new(
             Risk::Uncommitted,
-            format!("{shown} has changes that are not committed"),
+            format!("{display_path} has changes that are not committed"),
             "commit and push them, so that others have the secrets that run",
         )
     }))
@@ -165,7 +165,7 @@ pub(crate) fn remind(workspace: &Workspace, compiled: &Compiled) -> Result<(), F
     {
         eprint(&format!(
             "{WARNING}commit and push{WARNING:#} {}: until then, only this clone has the changes to {}\n",
-            folder.shown(),
+            folder.display_path(),
             count(files, "file")
         ));
     }

@@ -6,14 +6,14 @@ use camino::Utf8Path;
 use fs_err as fs;
 use lurus_spec::Compiled;
 
-use super::super::file::put;
+use super::super::file::write_private;
 use super::super::fingerprint::{self, Fingerprint};
 use super::super::guard;
 use super::folder::{Folder, KEY, READERS};
 use super::history::History;
 use super::identity::CHOOSE;
 use super::index::Index;
-use super::key::{ClusterKey, Keyring, Opened};
+use super::key::{ClusterKey, Decrypted, Keyring};
 use super::label::{Label, removal};
 use super::merge::merge;
 use super::readers::{self, NAME_RULE, Reader, Readers};
@@ -21,13 +21,13 @@ use super::resolve::{self, Resolved};
 use super::save::{remind, save};
 use super::winner::Conflicts;
 use super::{age, item, offboarding, working_copy};
-use crate::observe::drift::few;
+use crate::observe::drift::abbreviate;
 use crate::repo::sync::Lock;
 use crate::repo::workspace::Workspace;
 use crate::run::Consent;
 use crate::system::outcome::{Failure, refuse};
 use crate::system::remote::each;
-use crate::system::terminal::{GOOD, WARNING, count, print};
+use crate::system::terminal::{SUCCESS, WARNING, count, print};
 
 /// Seals the working copy, for the first time or again, repairs a merge or a revert, and confirms an edited list of readers.
 /// It generates no secret.
@@ -38,7 +38,7 @@ pub(crate) fn seal(
     takes: &[String],
     consent: &Consent,
 ) -> Result<(), Failure> {
-    age::must_be_installed()?;
+    age::ensure_installed()?;
     let (folder, keyring) = (&Folder::of(workspace, compiled), &mut Keyring::default());
     let lock = Lock::exclusive(&workspace.generated)?;
     // Git runs there, and may know an earlier folder.
@@ -66,7 +66,7 @@ pub(crate) fn seal(
     };
     let confirmed = before.as_ref().map(|key| key.readers.clone());
     let confirmed = confirmed.unwrap_or_default();
-    must_have_names(folder, &text, &confirmed)?;
+    ensure_names(folder, &text, &confirmed)?;
     let mut changes = readers::changes(&confirmed, &listed);
     if history.is_disputed(KEY) {
         changes += &format!(
@@ -79,7 +79,7 @@ pub(crate) fn seal(
         consent.confirm("confirm these changes?")?;
     }
     if before.is_none() {
-        Fingerprint::read(workspace, compiled)?.must_match(None)?;
+        Fingerprint::read(workspace, compiled)?.ensure_matches(None)?;
         working_copy::read(folder)?;
         if listed.is_empty() {
             text = first_list(folder, keyring)?;
@@ -91,33 +91,33 @@ pub(crate) fn seal(
     merge(folder, &lock, keyring, conflicts)?;
     save(workspace, compiled, &lock)?;
     fingerprint::remove(workspace, compiled)?;
-    let mut said = format!(
-        "{GOOD}sealed:{GOOD:#} {} in {}, for {}\n",
+    let mut message = format!(
+        "{SUCCESS}sealed:{SUCCESS:#} {} in {}, for {}\n",
         count(folder.read()?.len(), "secret"),
-        folder.shown(),
+        folder.display_path(),
         readers::names(&folder.readers()?)
     );
     let missing = guard::to_generate(workspace, compiled)?;
     if !missing.is_empty() {
-        said += &format!(
+        message += &format!(
             "  still missing: {}; `cargo xtask secrets {}` creates and seals them\n",
-            few(&missing),
+            abbreviate(&missing),
             compiled.name
         );
     }
-    print(&said)?;
+    print(&message)?;
     remind(workspace, compiled)
 }
 
 /// Refuses a new line such as `KEY ann (desktop)`, which `remove-reader ann` would miss.
-fn must_have_names(folder: &Folder<'_>, text: &str, confirmed: &Readers) -> Result<(), Failure> {
+fn ensure_names(folder: &Folder<'_>, text: &str, confirmed: &Readers) -> Result<(), Failure> {
     let problems = (1..).zip(text.lines()).filter_map(|(number, line)| {
         let (key, name) = readers::split(line).ok()?;
         let is_fine = readers::is_name(&name) || confirmed.contains(&Reader { name, key });
         (!is_fine).then(|| {
             format!(
                 "{}/{READERS}:{number}: a name {NAME_RULE}; write a note as `KEY NAME # NOTE`",
-                folder.shown()
+                folder.display_path()
             )
         })
     });
@@ -131,7 +131,7 @@ fn first_list(folder: &Folder<'_>, keyring: &mut Keyring) -> Result<String, Fail
     let Some(public) = public.flatten() else {
         return Err(Failure::Machine(format!(
             "your public key was not found: create a key with `ssh-keygen -t ed25519`, or write a line `PUBLIC_KEY NAME` into {}/{READERS}\nfor a private key outside ~/.ssh, {CHOOSE}",
-            folder.shown()
+            folder.display_path()
         )));
     };
     let (key, _) = readers::split(&public).map_err(|why| Failure::Machine(why.to_owned()))?;
@@ -181,7 +181,7 @@ pub(crate) fn add_reader(
         Ok(text)
     })?;
     print(&format!(
-        "{GOOD}added:{GOOD:#} {name} can read the secrets of {}\n",
+        "{SUCCESS}added:{SUCCESS:#} {name} can read the secrets of {}\n",
         compiled.name
     ))?;
     remind(workspace, compiled)
@@ -221,9 +221,9 @@ fn edit(
     }
     let _lock = Lock::exclusive(&workspace.generated)?;
     let history = &History::read(folder)?;
-    history.must_be_settled()?;
+    history.ensure_settled()?;
     let before = keyring.cluster_key(folder)?.clone();
-    before.must_match(folder)?;
+    before.ensure_matches(folder)?;
     let text = change(folder.text(READERS)?, &before.readers)?;
     change_readers(
         folder,
@@ -247,7 +247,7 @@ fn change_readers(
     mut resolved: Resolved,
 ) -> Result<(), Failure> {
     let listed = folder.parse_readers(text)?;
-    must_be_usable(folder, &listed)?;
+    ensure_usable(folder, &listed)?;
     let confirmed = before.as_ref().map(|key| key.readers.clone());
     let mut leavers = confirmed.clone().unwrap_or_default();
     leavers.retain(|one| listed.iter().all(|other| other.key != one.key));
@@ -269,14 +269,14 @@ fn change_readers(
             .cloned()
             .unwrap_or_else(|| Label::implied(&file));
         match opened? {
-            Opened::Current(content) => {
+            Decrypted::Current(content) => {
                 labels.push((label.sealed(&key.recipient, &name, &content, &file), name))
             }
-            Opened::Former(content) => {
+            Decrypted::Previous(content) => {
                 resolved.exposed.insert(name.clone());
                 resolved.drafts.insert(name, (content, label));
             }
-            Opened::Refused(why) => problems.push(why),
+            Decrypted::Refused(why) => problems.push(why),
         }
     }
     refuse(problems)?;
@@ -293,13 +293,13 @@ fn change_readers(
         label
             .lineage
             .extend(leavers.iter().map(|one| removal(&label.file, &one.key)));
-        put(&folder.path.join(READERS), text)?;
-        folder.put_label(KEY, &label)?;
-        put(&folder.file(KEY), &encrypted)?;
+        write_private(&folder.path.join(READERS), text)?;
+        folder.write_label(KEY, &label)?;
+        write_private(&folder.file(KEY), &encrypted)?;
         remember_readers(folder, &leavers, label)?;
     } else if let Some(label) = history.current(KEY) {
         let recipient = key.recipient.clone();
-        folder.put_label(
+        folder.write_label(
             KEY,
             &Label {
                 recipient,
@@ -310,7 +310,7 @@ fn change_readers(
     key.publish(folder)?;
     folder.write(&key.recipient, &resolved.drafts)?;
     for (label, name) in labels {
-        folder.put_label(&name, &label)?;
+        folder.write_label(&name, &label)?;
     }
     print(&String::from_iter(resolved.notes))?;
     if !leavers.is_empty() {
@@ -327,7 +327,7 @@ fn change_readers(
 /// Notes a new version of the key in this clone. A removal takes the place of one that a rebase has dropped.
 fn remember_readers(folder: &Folder<'_>, leavers: &Readers, label: Label) -> Result<(), Failure> {
     let mut index = Index::read(folder)?;
-    let seen = index.seen.entry(KEY.to_owned()).or_default();
+    let seen = index.lineages.entry(KEY.to_owned()).or_default();
     seen.retain(|entry| {
         leavers
             .iter()
@@ -338,7 +338,7 @@ fn remember_readers(folder: &Folder<'_>, leavers: &Readers, label: Label) -> Res
 }
 
 /// Asks `age` about each key: only it knows a wrong checksum, an RSA key that is too short, or a missing plugin.
-fn must_be_usable(folder: &Folder<'_>, listed: &Readers) -> Result<(), Failure> {
+fn ensure_usable(folder: &Folder<'_>, listed: &Readers) -> Result<(), Failure> {
     let mut problems = Vec::new();
     if listed.is_empty() {
         problems.push(format!(

@@ -52,7 +52,7 @@ pub(crate) enum Conflicts {
 pub(super) struct Difference<'a> {
     pub(super) is_edited: bool,
     /// The lineage at that time.
-    pub(super) seen: &'a Lineage,
+    pub(super) lineage: &'a Lineage,
     pub(super) sealed: Sealed<'a>,
 }
 
@@ -74,7 +74,7 @@ pub(super) enum Winner {
     /// Neither, because both have changed it.
     BothChanged,
     /// Neither, because the sealed file does not know the clone's version: a reset, a rebase or another branch.
-    WentBack,
+    Reverted,
 }
 
 impl Difference<'_> {
@@ -82,7 +82,9 @@ impl Difference<'_> {
         let winner = match self.sealed {
             Sealed::Absent if self.is_edited => Winner::Ours,
             Sealed::Unchanged => Winner::Ours,
-            Sealed::Changed { lineage, .. } if !lineage.is_superset(self.seen) => Winner::WentBack,
+            Sealed::Changed { lineage, .. } if !lineage.is_superset(self.lineage) => {
+                Winner::Reverted
+            }
             Sealed::Changed {
                 has_same_value: false,
                 ..
@@ -91,7 +93,7 @@ impl Difference<'_> {
         };
         match (conflicts, winner) {
             (Conflicts::Theirs, _) => Winner::Theirs,
-            (Conflicts::Ours, Winner::BothChanged | Winner::WentBack) => Winner::Ours,
+            (Conflicts::Ours, Winner::BothChanged | Winner::Reverted) => Winner::Ours,
             (Conflicts::Ours | Conflicts::Refused, winner) => winner,
         }
     }

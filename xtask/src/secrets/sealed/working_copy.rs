@@ -10,7 +10,9 @@ use fs_err as fs;
 use super::super::backup::Backup;
 use super::super::declared::by_rollout;
 use super::super::distribute::{copy, others};
-use super::super::file::{self, files_below, put, put_bytes, remove_with_folders};
+use super::super::file::{
+    self, files_below, remove_with_folders, write_private, write_private_bytes,
+};
 use super::super::provided::{self, FOLDER};
 use super::super::scope::{Scope, target_of};
 use super::super::{previous_values, store, tls};
@@ -26,7 +28,7 @@ fn store_text(folder: &Folder<'_>) -> Result<String, Failure> {
         [] => Ok(text),
         problems => Err(Failure::Machine(format!(
             "{} cannot be used:\n  {}",
-            folder.workspace.shown(&path),
+            folder.workspace.display_path(&path),
             problems.join("\n  ")
         ))),
     }
@@ -86,7 +88,7 @@ pub(super) fn write(
     for (name, content) in taken {
         if !is_secret(name) {
             create_folder(folder, &root.join(name))?;
-            put_bytes(&root.join(name), content)?;
+            write_private_bytes(&root.join(name), content)?;
             continue;
         }
         let mut lines = String::new();
@@ -103,7 +105,7 @@ pub(super) fn write(
     }
     if taken.keys().chain(removed).any(|name| is_secret(name)) {
         fs::create_dir_all(&root)?;
-        put(&Scope::Deployed.store(&root), &text)?;
+        write_private(&Scope::Deployed.store(&root), &text)?;
     }
 
     let is_deployed = |inside: &str| Scope::Deployed.has(inside);

@@ -9,8 +9,8 @@ use fs_err as fs;
 use lurus_spec::file_tree::digest;
 use lurus_spec::plan::Content;
 
-use super::super::certificate::{Certificate, DAY, File, Time, all, covers, look};
-use super::super::file::{parent, put, read};
+use super::super::certificate::{Certificate, DAY, File, Time, all, covers, inspect_certificate};
+use super::super::file::{parent, read, write_private};
 use super::openssl::{Request, distrust, hex, missing};
 use crate::system::outcome::Failure;
 
@@ -26,14 +26,14 @@ const NOTE_VERSION: &str = "v2";
 /// How the name of an authority that Lurus makes begins.
 const NAME: &str = "cluster authority ";
 /// How long an authority that Lurus makes is valid.
-const AUTHORITY_LASTS: i64 = 3650 * DAY;
+const CA_VALIDITY: i64 = 3650 * DAY;
 /// How long the certificate of a member is valid, unless its authority ends before.
-const MEMBER_LASTS: i64 = 730 * DAY;
+const MEMBER_VALIDITY: i64 = 730 * DAY;
 /// Certificates are valid from this long before they were made, because clocks differ.
 const LEEWAY: i64 = 60 * 60;
 
 /// An authority whose files are fit for use.
-pub(super) struct Authority {
+pub(super) struct CertificateAuthority {
     pub(super) folder: Utf8PathBuf,
     /// What members trust: the certificates that sign themselves.
     pub(super) roots: String,
@@ -42,11 +42,11 @@ pub(super) struct Authority {
     /// Whether its key is there.
     pub(super) signs: bool,
     /// Whether it is as Lurus makes them, and so may sign for any name.
-    pub(super) is_plain: bool,
+    pub(super) is_unconstrained: bool,
     /// Whether it has name constraints, which would not permit an address as a DNS name.
     pub(super) is_constrained: bool,
     /// An extension that one of its certificates lacks for strict clients.
-    lacked_extension: Option<&'static str>,
+    missing_extension: Option<&'static str>,
     /// Why its own certificate is weak.
     pub(super) weakness: Option<String>,
     /// From when and until when all of these are valid.
@@ -54,7 +54,7 @@ pub(super) struct Authority {
 }
 
 /// The certificate of a member, which fits its key and its authority.
-pub(super) struct Signed {
+pub(super) struct SignedCertificate {
     pub(super) names: BTreeSet<String>,
     /// Whether each address is a DNS entry too.
     pub(super) has_addresses_as_names: bool,
@@ -65,9 +65,9 @@ pub(super) struct Signed {
 pub(super) type Files = [(&'static str, String); 2];
 
 /// What is wrong with files, or what they hold.
-pub(super) type Examined<T> = Result<Result<T, String>, Failure>;
+pub(super) type Inspection<T> = Result<Result<T, String>, Failure>;
 
-impl Authority {
+impl CertificateAuthority {
     /// Creates an authority in a folder that does not exist or is empty.
     pub(super) fn make(folder: &Utf8Path, cluster: &str, now: i64) -> Result<Self, Failure> {
         let request = Request {
@@ -76,7 +76,7 @@ impl Authority {
             names: None,
             addresses_as_names: false,
             signer: None,
-            valid: [now - LEEWAY, now + AUTHORITY_LASTS],
+            valid: [now - LEEWAY, now + CA_VALIDITY],
         };
         let [certificate, key] = request.make(parent(folder))?;
         replace(folder, [(CERTIFICATE, &certificate), (KEY, &key)])?;
@@ -85,21 +85,21 @@ impl Authority {
             roots: certificate,
             between: Vec::new(),
             signs: true,
-            is_plain: true,
+            is_unconstrained: true,
             is_constrained: false,
-            lacked_extension: None,
+            missing_extension: None,
             weakness: None,
             valid: request.valid,
         })
     }
 
-    pub(super) fn read(folder: &Utf8Path, now: i64) -> Examined<Self> {
+    pub(super) fn read(folder: &Utf8Path, now: i64) -> Inspection<Self> {
         let signs = folder.join(KEY).exists();
         let all = match examine(folder, CERTIFICATE, signs.then_some(KEY), now)? {
             Ok(all) => all,
             Err(why) => return Ok(Err(why)),
         };
-        if let Some(other) = all.iter().find(|one| !one.is_authority) {
+        if let Some(other) = all.iter().find(|one| !one.is_ca) {
             return Ok(Err(format!(
                 "{CERTIFICATE} has the certificate of {}, which is not a CA: use one with `CA:TRUE`",
                 other.subject
@@ -118,11 +118,11 @@ impl Authority {
             roots: roots.iter().map(|one| one.pem.as_str()).collect(),
             between: between.iter().map(|one| one.pem.clone()).collect(),
             signs,
-            is_plain: all
+            is_unconstrained: all
                 .iter()
                 .all(|one| one.subject.starts_with(&format!("CN={NAME}"))),
             is_constrained: all.iter().any(|one| one.is_constrained),
-            lacked_extension: all.iter().find_map(|one| one.lacked_extension),
+            missing_extension: all.iter().find_map(|one| one.missing_extension),
             weakness: all.first().and_then(Certificate::weakness),
             valid: shared(&all),
         }))
@@ -142,7 +142,7 @@ impl Authority {
     }
 
     /// The files that a member would have after [`issue`](Self::issue), which are not stored. Without a key, those that the team provides.
-    pub(super) fn trial_files(
+    pub(super) fn canary_files(
         &self,
         member: &str,
         names: &BTreeSet<String>,
@@ -161,7 +161,7 @@ impl Authority {
         member: &str,
         names: &BTreeSet<String>,
         now: i64,
-    ) -> Result<([String; 2], Signed), Failure> {
+    ) -> Result<([String; 2], SignedCertificate), Failure> {
         let signer = [CERTIFICATE, KEY].map(|file| self.folder.join(file));
         let request = Request {
             // With the space, nobody takes it for one more host name.
@@ -169,9 +169,9 @@ impl Authority {
             names: Some(names),
             addresses_as_names: !self.is_constrained,
             signer: Some([&signer[0], &signer[1]]),
-            valid: [now - LEEWAY, self.valid[1].min(now + MEMBER_LASTS)],
+            valid: [now - LEEWAY, self.valid[1].min(now + MEMBER_VALIDITY)],
         };
-        let signed = Signed {
+        let signed = SignedCertificate {
             names: names.clone(),
             has_addresses_as_names: request.addresses_as_names,
             valid: request.valid,
@@ -192,7 +192,7 @@ impl Authority {
     }
 
     /// The certificate of a member; `None` if it has none, or [a weak one](Self::has_weak). It is noted for the next command.
-    pub(super) fn signed(&self, member: &str, now: i64) -> Examined<Option<Signed>> {
+    pub(super) fn signed(&self, member: &str, now: i64) -> Inspection<Option<SignedCertificate>> {
         let examined = self.examined(member, now)?;
         if let Ok(Some(signed)) = &examined {
             self.note(member, signed)?;
@@ -201,7 +201,7 @@ impl Authority {
     }
 
     /// The same, without writing anything.
-    pub(super) fn examined(&self, member: &str, now: i64) -> Examined<Option<Signed>> {
+    pub(super) fn examined(&self, member: &str, now: i64) -> Inspection<Option<SignedCertificate>> {
         let folder = self.folder.join(member);
         match [Content::CHAIN, Content::KEY].map(|file| (file, folder.join(file).exists())) {
             [(_, false), (_, false)] => return Ok(Ok(None)),
@@ -212,11 +212,11 @@ impl Authority {
         }
         let (note, sum) = (read(&folder.join(NOTE))?, self.sum(member)?);
         let noted = note.as_ref().and_then(|note| {
-            let mut words = note.strip_prefix(&sum)?.split_whitespace();
-            let valid = [words.next()?.parse().ok()?, words.next()?.parse().ok()?];
-            let has_addresses_as_names = words.next()?.parse().ok()?;
-            let names = words.map(str::to_owned).collect();
-            Some(Signed {
+            let mut fields = note.strip_prefix(&sum)?.split_whitespace();
+            let valid = [fields.next()?.parse().ok()?, fields.next()?.parse().ok()?];
+            let has_addresses_as_names = fields.next()?.parse().ok()?;
+            let names = fields.map(str::to_owned).collect();
+            Some(SignedCertificate {
                 names,
                 has_addresses_as_names,
                 valid,
@@ -237,7 +237,7 @@ impl Authority {
             return Ok(Err(why));
         }
         let own = all.remove(0);
-        Ok(Ok(Some(Signed {
+        Ok(Ok(Some(SignedCertificate {
             names: own.names.into_iter().collect(),
             has_addresses_as_names: own.has_addresses_as_names,
             valid,
@@ -258,12 +258,12 @@ impl Authority {
         now: i64,
     ) -> Result<Option<String>, Failure> {
         // The strict mode of LibreSSL does not look for these.
-        if let Some(extension) = self.lacked_extension {
+        if let Some(extension) = self.missing_extension {
             return Ok(Some(format!(
                 "because a CA certificate does not include {extension}"
             )));
         }
-        let Ok(Some(Signed { valid, .. })) = self.examined(member, now)? else {
+        let Ok(Some(SignedCertificate { valid, .. })) = self.examined(member, now)? else {
             return Ok(None);
         };
         let when = now.min(valid[1].min(self.valid[1]) - 1);
@@ -287,8 +287,8 @@ impl Authority {
         [(Content::KEY, key), (Content::CHAIN, chain)]
     }
 
-    fn note(&self, member: &str, signed: &Signed) -> Result<(), Failure> {
-        let Signed {
+    fn note(&self, member: &str, signed: &SignedCertificate) -> Result<(), Failure> {
+        let SignedCertificate {
             names,
             has_addresses_as_names,
             valid,
@@ -300,7 +300,7 @@ impl Authority {
             valid[0],
             valid[1]
         );
-        put(&self.folder.join(member).join(NOTE), &text).map(drop)
+        write_private(&self.folder.join(member).join(NOTE), &text).map(drop)
     }
 
     /// The digest of all that a note depends on.
@@ -313,17 +313,17 @@ impl Authority {
     }
 }
 
-impl Signed {
+impl SignedCertificate {
     /// Those of these names that it lacks.
-    pub(super) fn lacks<'n>(&self, names: &'n BTreeSet<String>) -> Vec<&'n str> {
+    pub(super) fn missing_names<'n>(&self, names: &'n BTreeSet<String>) -> Vec<&'n str> {
         let names = names.iter().map(String::as_str);
-        let lacked = names.filter(|name| !self.names.iter().any(|own| covers(own, name)));
+        let lacked = names.filter(|name| !self.names.iter().any(|pattern| covers(pattern, name)));
         lacked.collect()
     }
 }
 
 /// Why something that is valid in this time cannot be used yet.
-pub(super) fn too_early([begins, _]: [i64; 2], now: i64) -> Option<String> {
+pub(super) fn not_yet_valid([begins, _]: [i64; 2], now: i64) -> Option<String> {
     (begins > now).then(|| {
         format!(
             "it is not valid before {}, and the clock of this machine says {}: set the clock, or wait until then",
@@ -339,12 +339,12 @@ fn examine(
     name: &str,
     key: Option<&str>,
     now: i64,
-) -> Examined<Vec<Certificate>> {
+) -> Inspection<Vec<Certificate>> {
     let bytes = &fs::read(folder.join(name))?;
     let chain = File { name, bytes };
     if let Some(name) = key {
         let bytes = &fs::read(folder.join(name))?;
-        let looked = look(chain, File { name, bytes }, &[], now).map_err(missing)?;
+        let looked = inspect_certificate(chain, File { name, bytes }, &[], now).map_err(missing)?;
         if let Some(why) = looked.refused.into_iter().next() {
             return Ok(Err(why));
         }
@@ -355,7 +355,10 @@ fn examine(
 /// The time in which all of these are valid.
 fn shared(all: &[Certificate]) -> [i64; 2] {
     all.iter().fold([i64::MIN, i64::MAX], |[from, to], one| {
-        [from.max(one.begins.seconds), to.min(one.ends.seconds)]
+        [
+            from.max(one.not_before.seconds),
+            to.min(one.expires_at.seconds),
+        ]
     })
 }
 
@@ -367,7 +370,7 @@ fn replace(folder: &Utf8Path, files: [(&str, &String); 2]) -> Result<(), Failure
     }
     fs::create_dir(&new)?;
     for (name, text) in files {
-        put(&new.join(name), text)?;
+        write_private(&new.join(name), text)?;
     }
     let was_there = folder.exists();
     if was_there {

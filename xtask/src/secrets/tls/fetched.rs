@@ -6,8 +6,8 @@ use lurus_spec::plan::Content;
 
 use super::super::backup::Backup;
 use super::super::certificate::now;
-use super::super::provided::put_readable;
-use super::ca::{Authority, CERTIFICATE, KEY};
+use super::super::provided::write_readable;
+use super::ca::{CERTIFICATE, CertificateAuthority, KEY};
 use super::store::{CURRENT, Store};
 use crate::system::outcome::Failure;
 
@@ -44,17 +44,18 @@ impl Store<'_> {
     ) -> Result<bool, Failure> {
         let current = self.folder.join(CURRENT);
         let is_same = current.join(CERTIFICATE).exists()
-            && Authority::read(&current, now())?.is_ok_and(|own| own.roots == fetched.roots);
+            && CertificateAuthority::read(&current, now())?
+                .is_ok_and(|own| own.roots == fetched.roots);
         if !is_same {
             if self.folder.exists() {
-                backup.take(&self.folder)?;
+                backup.move_in(&self.folder)?;
             }
             backup.replace(&current.join(CERTIFICATE), &fetched.ca())?;
         }
         for ((member, file), text) in &fetched.files {
             backup.replace(&current.join(member).join(file), text)?;
         }
-        put_readable(&self.folder.join(CERTIFICATE), fetched.roots.as_bytes())?;
+        write_readable(&self.folder.join(CERTIFICATE), fetched.roots.as_bytes())?;
         Ok(current.join(KEY).exists())
     }
 }

@@ -100,9 +100,9 @@ impl Request<'_> {
         Ok(
             if let Some(name) = names.find(|name| !issued.names.contains(name)) {
                 Some(format!("does not cover {name}"))
-            } else if issued.is_authority != self.names.is_none() {
+            } else if issued.is_ca != self.names.is_none() {
                 Some("has the wrong basic constraints".to_owned())
-            } else if [issued.begins.seconds, issued.ends.seconds] != self.valid {
+            } else if [issued.not_before.seconds, issued.expires_at.seconds] != self.valid {
                 Some("has the wrong validity period".to_owned())
             } else {
                 issued.weakness()
@@ -111,10 +111,10 @@ impl Request<'_> {
     }
 }
 
-/// Why those who trust `authority` refuse `chain`, from a server or from a client; `None` if they accept it. Strict
+/// Why those who trust `ca` refuse `chain`, from a server or from a client; `None` if they accept it. Strict
 /// clients, such as Python 3.13, also demand the extensions of RFC 5280.
 pub(super) fn distrust(
-    authority: &Utf8Path,
+    ca: &Utf8Path,
     chain: &Utf8Path,
     now: i64,
     is_strict: bool,
@@ -123,9 +123,9 @@ pub(super) fn distrust(
         let mut verify = openssl(&format!("verify -attime {now} -purpose {purpose}"));
         verify.args(is_strict.then_some("-x509_strict"));
         // Without a folder, it would also trust the authorities of this machine.
-        verify.arg("-CApath").arg(parent(authority));
-        verify.env("SSL_CERT_DIR", parent(authority));
-        verify.arg("-CAfile").arg(authority);
+        verify.arg("-CApath").arg(parent(ca));
+        verify.env("SSL_CERT_DIR", parent(ca));
+        verify.arg("-CAfile").arg(ca);
         if let Some(why) = refusal(verify.arg("-untrusted").args([chain, chain]))? {
             let mut reasons = why.lines().filter_map(|line| line.split_once("lookup:"));
             let why = reasons.next().map_or(why.as_str(), |(_, why)| why.trim());
@@ -150,9 +150,9 @@ fn openssl(words: &str) -> Command {
 /// What the command printed if it failed.
 fn refusal(command: &mut Command) -> Result<Option<String>, Failure> {
     let output = command.output().map_err(missing)?;
-    let said = [output.stderr, output.stdout].concat();
-    let said = String::from_utf8_lossy(&said).trim().to_owned();
-    Ok((!output.status.success()).then_some(said))
+    let printed = [output.stderr, output.stdout].concat();
+    let printed = String::from_utf8_lossy(&printed).trim().to_owned();
+    Ok((!output.status.success()).then_some(printed))
 }
 
 pub(super) fn missing(error: std::io::Error) -> Failure {

@@ -5,15 +5,15 @@ use std::collections::BTreeSet;
 use camino::Utf8PathBuf;
 use fs_err as fs;
 use lurus_spec::plan::Platform as _;
-use lurus_spec::targets::Holder;
+use lurus_spec::targets::CertificateHolder;
 use lurus_spec::targets::hosts::Hosts;
 
 use super::super::advice::fetch_command;
-use super::super::file::{put, read};
-use super::ca::{Authority, CERTIFICATE};
+use super::super::file::{read, write_private};
+use super::ca::{CERTIFICATE, CertificateAuthority};
 use super::fill;
-use super::store::{AUTHORITY, CERTIFICATES, CURRENT, NEXT, Store};
-use crate::planner::rotation::certificates::{Phase, Stored};
+use super::store::{CA, CERTIFICATES, CURRENT, NEXT, Store};
+use crate::planner::rotation::certificates::{Phase, StoredState};
 use crate::system::outcome::Failure;
 
 pub(super) const ROTATION: &str = "rotation.txt";
@@ -44,18 +44,18 @@ impl Phase {
     pub(crate) fn replaces(self) -> &'static str {
         match self {
             Self::Renew => CERTIFICATES,
-            Self::TrustBoth | Self::Switch | Self::TrustNext => AUTHORITY,
+            Self::TrustBoth | Self::Switch | Self::TrustNext => CA,
         }
     }
 }
 
 /// The files that the canary's copy had before its trial.
-pub(crate) struct Trial {
+pub(crate) struct CanaryBackup {
     copy: Utf8PathBuf,
     old: Vec<(&'static str, String)>,
 }
 
-impl Trial {
+impl CanaryBackup {
     pub(crate) fn undo(self) -> Result<(), Failure> {
         fill(&self.copy, &self.old, false).map(drop)
     }
@@ -63,7 +63,7 @@ impl Trial {
 
 impl Store<'_> {
     /// What the rotation with this first phase has to know. Fails if it can neither begin nor go on.
-    pub(crate) fn before_rotation(&self, first: Phase, now: i64) -> Result<Stored, Failure> {
+    pub(crate) fn before_rotation(&self, first: Phase, now: i64) -> Result<StoredState, Failure> {
         let cluster = &self.plan.folder;
         if self.holders.is_empty() {
             return Err(Failure::Usage(format!(
@@ -85,12 +85,12 @@ impl Store<'_> {
                     self.rotate(begun.replaces())
                 )))
             }
-            progress => Ok(Stored {
+            progress => Ok(StoredState {
                 has_expired: self.first_end(now)?.is_some_and(|(_, ends)| ends <= now),
                 has_served_weak: self.has_served_weak(now)?,
                 // `prepare` creates a next CA that is missing, and says what is wrong with another.
-                keeps_roots: (progress.is_some() || self.folder.join(NEXT).exists())
-                    && self.keeps_roots(now).unwrap_or(false),
+                has_same_roots: (progress.is_some() || self.folder.join(NEXT).exists())
+                    && self.has_same_roots(now).unwrap_or(false),
                 progress,
             }),
         }
@@ -101,55 +101,55 @@ impl Store<'_> {
         if first == Phase::Renew {
             return self.complete(&self.issuer(first, now)?, true, now);
         }
-        let current = self.authority(CURRENT, false, now)?;
+        let current = self.load_ca(CURRENT, false, now)?;
         let next = self.folder.join(NEXT);
-        if !current.is_plain && !next.exists() {
-            let next = self.workspace.shown(&next);
+        if !current.is_unconstrained && !next.exists() {
+            let next = self.workspace.display_path(&next);
             let why = format!(
                 "this CA is your own, so put the new one into {next}; if that folder is empty, Lurus creates one"
             );
             return Err(self.refusal(&current.folder, &why));
         }
-        let mut authority = self.authority(NEXT, true, now)?;
+        let mut ca = self.load_ca(NEXT, true, now)?;
         // No member trusts it yet.
-        if authority.is_plain && authority.weakness.is_some() {
-            authority = Authority::make(&next, self.plan.cluster.as_str(), now)?;
+        if ca.is_unconstrained && ca.weakness.is_some() {
+            ca = CertificateAuthority::make(&next, self.plan.cluster.as_str(), now)?;
         }
-        self.complete(&authority, true, now)
+        self.complete(&ca, true, now)
     }
 
     /// The CA whose certificates members get in a phase.
-    fn issuer(&self, phase: Phase, now: i64) -> Result<Authority, Failure> {
+    fn issuer(&self, phase: Phase, now: i64) -> Result<CertificateAuthority, Failure> {
         let name = if phase == Phase::Renew { CURRENT } else { NEXT };
-        let authority = self.authority(name, false, now)?;
+        let ca = self.load_ca(name, false, now)?;
         // Nobody brings certificates of a CA that Lurus made, so members would get the ones that they have.
-        if authority.is_plain && !authority.signs {
-            return Err(self.refusal(&authority.folder, &self.without_key()));
+        if ca.is_unconstrained && !ca.signs {
+            return Err(self.refusal(&ca.folder, &self.without_key()));
         }
-        Ok(authority)
+        Ok(ca)
     }
 
     /// Puts a certificate like those of this phase into one member's copy. The store
     /// does not keep it, so no other command can hand it out.
-    pub(crate) fn begin_trial(
+    pub(crate) fn begin_canary(
         &self,
         phase: Phase,
-        holder: &Holder<'_>,
+        holder: &CertificateHolder<'_>,
         now: i64,
-    ) -> Result<Trial, Failure> {
-        let authority = self.issuer(phase, now)?;
+    ) -> Result<CanaryBackup, Failure> {
+        let ca = self.issuer(phase, now)?;
         if phase == Phase::Renew {
-            self.must_last(&authority, now)?;
+            self.ensure_not_expiring(&ca, now)?;
         }
         // Provided certificates have to pass all checks of a renewal first.
-        self.complete(&authority, !authority.signs, now)?;
-        let new = authority.trial_files(holder.name.as_str(), &holder.names, now)?;
+        self.complete(&ca, !ca.signs, now)?;
+        let new = ca.canary_files(holder.name.as_str(), &holder.names, now)?;
         let (copy, mut old) = (self.copy_of(holder), Vec::new());
         for (name, _) in &new {
             old.extend(read(&copy.join(name))?.map(|text| (*name, text)));
         }
         fill(&copy, &new, false)?;
-        Ok(Trial { copy, old })
+        Ok(CanaryBackup { copy, old })
     }
 
     /// Forgets which members are through with the current phase, if it has given them certificates that turned out weak.
@@ -169,7 +169,7 @@ impl Store<'_> {
             return Ok(true);
         }
         match self.in_use(now)? {
-            Some(authority) => Ok(!self.weak_members(&authority, now)?.is_empty()),
+            Some(ca) => Ok(!self.weak_members(&ca, now)?.is_empty()),
             None => Ok(false),
         }
     }
@@ -184,7 +184,7 @@ impl Store<'_> {
     }
 
     /// Whether members trust the same before and after the authority is replaced.
-    pub(crate) fn keeps_roots(&self, now: i64) -> Result<bool, Failure> {
+    pub(crate) fn has_same_roots(&self, now: i64) -> Result<bool, Failure> {
         // Only the end of a rotation moves a folder, and then every member is through.
         if [CURRENT, NEXT]
             .iter()
@@ -192,7 +192,7 @@ impl Store<'_> {
         {
             return Ok(true);
         }
-        let roots = |name| self.authority(name, false, now).map(|own| own.roots);
+        let roots = |name| self.load_ca(name, false, now).map(|own| own.roots);
         Ok(roots(CURRENT)? == roots(NEXT)?)
     }
 
@@ -219,7 +219,7 @@ impl Store<'_> {
     /// Remembers what [`Store::progress`] returns.
     pub(crate) fn record(&self, phase: Phase, done: &BTreeSet<String>) -> Result<(), Failure> {
         let done: String = done.iter().map(|member| format!("{member}\n")).collect();
-        put(
+        write_private(
             &self.folder.join(ROTATION),
             &format!("{}\n{done}", phase.as_str()),
         )

@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use lurus_spec::plan::{Content, Tls};
-use lurus_spec::targets::Holder;
+use lurus_spec::targets::CertificateHolder;
 
 use super::super::certificate::{covers, now};
 use super::super::provided::FOLDER;
-use super::ca::{Authority, CERTIFICATE, KEY};
+use super::ca::{CERTIFICATE, CertificateAuthority, KEY};
 use super::rotation::ROTATION;
 use super::store::{CURRENT, Store};
 use crate::system::outcome::Failure;
@@ -25,12 +25,15 @@ pub(crate) struct SharedFiles<'a> {
 impl<'a> SharedFiles<'a> {
     pub(super) fn of(store: Store<'a>) -> Self {
         let folder = [FOLDER, Tls::FOLDER, store.target].join("/");
-        let members = store.servers().into_iter().map(|Holder { name, .. }| {
-            (
-                format!("{folder}/{CURRENT}/{name}/{}", Content::CHAIN),
-                name.to_string(),
-            )
-        });
+        let members = store
+            .servers()
+            .into_iter()
+            .map(|CertificateHolder { name, .. }| {
+                (
+                    format!("{folder}/{CURRENT}/{name}/{}", Content::CHAIN),
+                    name.to_string(),
+                )
+            });
         Self {
             ca: format!("{folder}/{CURRENT}/{CERTIFICATE}"),
             ca_key: format!("{folder}/{CURRENT}/{KEY}"),
@@ -44,7 +47,7 @@ impl<'a> SharedFiles<'a> {
     pub(crate) fn issued(&self) -> Result<BTreeMap<String, BTreeSet<String>>, Failure> {
         let (folder, mut issued) = (self.store.folder.join(CURRENT), BTreeMap::new());
         if folder.join(CERTIFICATE).exists()
-            && let Ok(authority) = Authority::read(&folder, now())?
+            && let Ok(authority) = CertificateAuthority::read(&folder, now())?
         {
             for (path, member) in &self.members {
                 if let Ok(Some(own)) = authority.examined(member, now())? {

@@ -2,7 +2,7 @@
 //!
 //! | there | is |
 //! |---|---|
-//! | `current/` | the [`Authority`] with its certificates |
+//! | `current/` | the [`CertificateAuthority`] with its certificates |
 //! | `next/` | the one that will replace it |
 //! | `former/` | the one that it has replaced; nothing reads it |
 //! | `rotation.txt` | the [`Phase`] of an unfinished rotation, and the members that have completed it |
@@ -16,13 +16,13 @@ use camino::{Utf8Path, Utf8PathBuf};
 use fs_err as fs;
 use lurus_spec::plan::{Content, Plan, Platform as _, Tls};
 use lurus_spec::targets::local::Local;
-use lurus_spec::targets::{Holder, Target, holders};
+use lurus_spec::targets::{CertificateHolder, Target, holders};
 
 use super::super::advice::stepwise_change;
 use super::super::certificate::{DAY, SOON, Time};
 use super::super::file::{parent, read};
-use super::super::provided::{FOLDER, make_private, put_readable};
-use super::ca::{Authority, CERTIFICATE, KEY, Signed, too_early};
+use super::super::provided::{FOLDER, make_private, write_readable};
+use super::ca::{CERTIFICATE, CertificateAuthority, KEY, SignedCertificate, not_yet_valid};
 use super::{entries, fill};
 use crate::planner::rotation::certificates::Phase;
 use crate::repo::workspace::Workspace;
@@ -38,7 +38,7 @@ pub(crate) struct Store<'a> {
     pub(super) workspace: &'a Workspace,
     pub(super) plan: &'a Plan,
     pub(crate) target: &'static str,
-    pub(crate) holders: Vec<Holder<'a>>,
+    pub(crate) holders: Vec<CertificateHolder<'a>>,
     /// The folder of the cluster.
     cluster: Utf8PathBuf,
     pub(super) folder: Utf8PathBuf,
@@ -57,7 +57,7 @@ impl<'a> Store<'a> {
         }
     }
 
-    pub(super) fn copy_of(&self, holder: &Holder<'_>) -> Utf8PathBuf {
+    pub(super) fn copy_of(&self, holder: &CertificateHolder<'_>) -> Utf8PathBuf {
         self.cluster.join(&holder.folder)
     }
 
@@ -68,7 +68,7 @@ impl<'a> Store<'a> {
 
     /// Creates what is missing, and updates the copies; returns the folders in which something changed.
     pub(crate) fn provide(&self, now: i64) -> Result<BTreeSet<Utf8PathBuf>, Failure> {
-        let shown = self.authority(self.roles()?.0, self.progress()?.is_none(), now)?;
+        let shown = self.load_ca(self.roles()?.0, self.progress()?.is_none(), now)?;
         self.complete(&shown, false, now)?;
         self.copy(&shown, now)
     }
@@ -94,7 +94,7 @@ impl<'a> Store<'a> {
         let mut due = Vec::new();
         for holder in self.servers() {
             if let Ok(own) = authority.examined(holder.name.as_str(), now)?
-                && !own.is_some_and(|own| fits(&own, holder, &authority))
+                && !own.is_some_and(|own| has_expected_names(&own, holder, &authority))
             {
                 due.push(format!("the certificate of {}", holder.name));
             }
@@ -103,10 +103,10 @@ impl<'a> Store<'a> {
     }
 
     /// The CA whose certificates members show, if it can be read.
-    pub(super) fn in_use(&self, now: i64) -> Result<Option<Authority>, Failure> {
+    pub(super) fn in_use(&self, now: i64) -> Result<Option<CertificateAuthority>, Failure> {
         let folder = self.folder.join(self.roles()?.0);
         match folder.join(CERTIFICATE).exists() {
-            true => Ok(Authority::read(&folder, now)?.ok()),
+            true => Ok(CertificateAuthority::read(&folder, now)?.ok()),
             false => Ok(None),
         }
     }
@@ -123,16 +123,20 @@ impl<'a> Store<'a> {
         })
     }
 
-    fn copy(&self, shown: &Authority, now: i64) -> Result<BTreeSet<Utf8PathBuf>, Failure> {
+    fn copy(
+        &self,
+        shown: &CertificateAuthority,
+        now: i64,
+    ) -> Result<BTreeSet<Utf8PathBuf>, Failure> {
         let (_, trusted) = self.roles()?;
-        let other = trusted.map(|name| self.authority(name, false, now));
+        let other = trusted.map(|name| self.load_ca(name, false, now));
         let roots = other.transpose()?.into_iter().map(|other| other.roots);
         let roots: BTreeSet<String> = roots.chain([shown.roots.clone()]).collect();
         let roots: String = roots.into_iter().collect();
-        put_readable(&self.folder.join(CERTIFICATE), roots.as_bytes())?;
+        write_readable(&self.folder.join(CERTIFICATE), roots.as_bytes())?;
         let mut written = BTreeSet::new();
-        let is_told = self.holders.iter().any(Holder::tells);
-        let ends = is_told.then(|| self.ends(shown, now)).transpose()?;
+        let is_told = self.holders.iter().any(CertificateHolder::exports_metrics);
+        let ends = is_told.then(|| self.expiry_times(shown, now)).transpose()?;
         for holder in &self.holders {
             let mut files = vec![(CERTIFICATE, roots.clone())];
             if holder.tls.serves.is_some() {
@@ -142,7 +146,7 @@ impl<'a> Store<'a> {
                 }
                 files.extend(shown.files(holder.name.as_str())?);
             }
-            if let Some(ends) = ends.filter(|_| holder.tells()) {
+            if let Some(ends) = ends.filter(|_| holder.exports_metrics()) {
                 let series = Content::EXPIRY;
                 let ends = ends.map(|(of, ends)| {
                     format!(
@@ -151,7 +155,7 @@ impl<'a> Store<'a> {
                     )
                 });
                 files.push((
-                    Holder::ENDS,
+                    CertificateHolder::ENDS,
                     format!("# TYPE {series} gauge\n{}", ends.concat()),
                 ));
             }
@@ -164,24 +168,24 @@ impl<'a> Store<'a> {
     }
 
     /// The authority in one of the two folders, which is created if that is empty and it `may_be_new`.
-    pub(super) fn authority(
+    pub(super) fn load_ca(
         &self,
         name: &str,
         may_be_new: bool,
         now: i64,
-    ) -> Result<Authority, Failure> {
+    ) -> Result<CertificateAuthority, Failure> {
         let folder = self.folder.join(name);
         make_private(&self.cluster.join(FOLDER), &self.folder)?;
         if may_be_new && entries(&folder)?.is_empty() {
-            return Authority::make(&folder, self.plan.cluster.as_str(), now);
+            return CertificateAuthority::make(&folder, self.plan.cluster.as_str(), now);
         }
         if !folder.join(CERTIFICATE).exists() {
             let why = format!("{CERTIFICATE} is missing: put the CA certificate there");
             return Err(self.refusal(&folder, &why));
         }
-        let authority = Authority::read(&folder, now)?;
+        let authority = CertificateAuthority::read(&folder, now)?;
         let authority = authority.map_err(|why| self.refusal(&folder, &why))?;
-        match too_early(authority.valid, now) {
+        match not_yet_valid(authority.valid, now) {
             Some(why) => Err(self.refusal(&folder.join(CERTIFICATE), &why)),
             None => Ok(authority),
         }
@@ -190,7 +194,7 @@ impl<'a> Store<'a> {
     /// Sees to it that each member that serves has a certificate with its names; a new one in any case if it `renews`.
     pub(super) fn complete(
         &self,
-        authority: &Authority,
+        authority: &CertificateAuthority,
         renews: bool,
         now: i64,
     ) -> Result<(), Failure> {
@@ -202,21 +206,23 @@ impl<'a> Store<'a> {
             let names = Vec::from_iter(holder.names.iter().map(String::as_str)).join(", ");
             let why = match (signed?, authority.signs) {
                 (Err(why), _) => Some(why),
-                (Ok(Some(own)), true) if !renews && fits(&own, holder, authority) => {
-                    too_early(own.valid, now)
+                (Ok(Some(own)), true) if !renews && has_expected_names(&own, holder, authority) => {
+                    not_yet_valid(own.valid, now)
                 }
                 (Ok(_), true) => {
                     due.push(holder);
                     None
                 }
-                (Ok(None), false) if authority.is_plain => Some("it has no certificate".to_owned()),
+                (Ok(None), false) if authority.is_unconstrained => {
+                    Some("it has no certificate".to_owned())
+                }
                 (Ok(None), false) => Some(format!("provide a certificate for {names}")),
-                (Ok(Some(own)), false) => match &own.lacks(&holder.required)[..] {
+                (Ok(Some(own)), false) => match &own.missing_names(&holder.required)[..] {
                     [] if renews && own.valid[1] < now + SOON * DAY => Some(format!(
                         "its certificate {}: provide a new one for {names}",
                         end(own.valid[1], now)
                     )),
-                    [] => too_early(own.valid, now),
+                    [] => not_yet_valid(own.valid, now),
                     lacked => Some(format!(
                         "its certificate does not cover {}: provide one for {names}",
                         lacked.join(", ")
@@ -226,13 +232,13 @@ impl<'a> Store<'a> {
             wrong.extend(why.map(|why| format!("\n  {}: {why}", holder.name)));
         }
         if !wrong.is_empty() {
-            let next = self.workspace.shown(&self.folder).join(NEXT);
+            let next = self.workspace.display_path(&self.folder).join(NEXT);
             let then = match authority.signs {
                 true => format!(
                     "delete the folder of such a member, and it gets a new certificate\nif you replaced the CA while members still use the old one, put the old one back, put yours into {next}, and run `{}`",
-                    self.rotate(AUTHORITY)
+                    self.rotate(CA)
                 ),
-                false if authority.is_plain => self.without_key(),
+                false if authority.is_unconstrained => self.without_key(),
                 false => format!(
                     "put {} and {}, valid for both server and client authentication, into a folder named after each member; or put {KEY} next to {CERTIFICATE}, and Lurus issues them",
                     Content::CHAIN,
@@ -245,7 +251,7 @@ impl<'a> Store<'a> {
         let is_in_use = self.folder.join(CERTIFICATE).exists();
         // A CA that is about to expire still signs for new names: replacing it may need a rollout first.
         if renews || !is_in_use || (!due.is_empty() && authority.valid[1] <= now) {
-            self.must_last(authority, now)?;
+            self.ensure_not_expiring(authority, now)?;
         }
         let weak = self.weak_members(authority, now)?;
         if !weak.is_empty() {
@@ -262,7 +268,11 @@ impl<'a> Store<'a> {
         });
         issued.into_iter().collect::<Result<(), Failure>>()?;
         // The authority of a team may be limited to some names or purposes. Lurus's own treats all members alike.
-        let verified = if authority.is_plain { 1 } else { due.len() };
+        let verified = if authority.is_unconstrained {
+            1
+        } else {
+            due.len()
+        };
         for holder in due.iter().take(verified) {
             if let Some(why) = authority.distrust(holder.name.as_str(), now)? {
                 for holder in &due {
@@ -278,7 +288,7 @@ impl<'a> Store<'a> {
             true => renews,
             false => !trusted.contains(&authority.roots),
         };
-        if is_new && let Some(why) = self.too_lax(authority, now)? {
+        if is_new && let Some(why) = self.strictness_error(authority, now)? {
             for holder in &due {
                 fs::remove_dir_all(authority.folder.join(holder.name.as_str()))?;
             }
@@ -290,7 +300,7 @@ impl<'a> Store<'a> {
     /// The members whose certificates [`complete`](Self::complete) replaces because they are weak.
     pub(super) fn weak_members(
         &self,
-        authority: &Authority,
+        authority: &CertificateAuthority,
         now: i64,
     ) -> Result<Vec<&'a str>, Failure> {
         let mut weak = Vec::new();
@@ -313,13 +323,17 @@ impl<'a> Store<'a> {
             let why = format!("the certificate of {member} on {target} is too weak for servers");
             return Ok(Some((why, CERTIFICATES)));
         }
-        let weakness = authority.weakness.filter(|_| authority.is_plain);
-        Ok(weakness.map(|why| (format!("the CA on {target} {why}"), AUTHORITY)))
+        let weakness = authority.weakness.filter(|_| authority.is_unconstrained);
+        Ok(weakness.map(|why| (format!("the CA on {target} {why}"), CA)))
     }
 
     /// Why strict clients would reject the certificates of a team's own CA, and how to fix that.
-    fn too_lax(&self, authority: &Authority, now: i64) -> Result<Option<String>, Failure> {
-        if authority.is_plain {
+    fn strictness_error(
+        &self,
+        authority: &CertificateAuthority,
+        now: i64,
+    ) -> Result<Option<String>, Failure> {
+        if authority.is_unconstrained {
             return Ok(None);
         }
         let mut servers = self.servers();
@@ -348,25 +362,29 @@ impl<'a> Store<'a> {
         if self.progress()?.is_some() {
             return Ok(None);
         }
-        let why = self.too_lax(&self.authority(CURRENT, false, now)?, now)?;
-        let folder = self.workspace.shown(&self.folder);
+        let why = self.strictness_error(&self.load_ca(CURRENT, false, now)?, now)?;
+        let folder = self.workspace.display_path(&self.folder);
         Ok(why.map(|why| {
             format!(
                 "{folder}/{CURRENT}: {why}\nput the new CA into {folder}/{NEXT}, and run `{}`",
-                self.rotate(AUTHORITY)
+                self.rotate(CA)
             )
         }))
     }
 
     /// Refuses an authority that has ended, or ends within the month.
-    pub(super) fn must_last(&self, authority: &Authority, now: i64) -> Result<(), Failure> {
+    pub(super) fn ensure_not_expiring(
+        &self,
+        authority: &CertificateAuthority,
+        now: i64,
+    ) -> Result<(), Failure> {
         if authority.valid[1] >= now + SOON * DAY {
             return Ok(());
         }
         let is_in_use =
             authority.folder.ends_with(CURRENT) && self.folder.join(CERTIFICATE).exists();
         let then = match is_in_use {
-            true => self.advice(AUTHORITY),
+            true => self.advice(CA),
             false => "provide one that is valid for longer".to_owned(),
         };
         let why = format!("the CA {}: {then}", end(authority.valid[1], now));
@@ -382,13 +400,13 @@ impl<'a> Store<'a> {
             return self.weakness(now);
         }
         Ok(first.map(|(what, ends)| {
-            let whose = if what == AUTHORITY {
+            let subject = if what == CA {
                 "the CA"
             } else {
                 "a member's certificate"
             };
             (
-                format!("{whose} on {} {}", self.target, end(ends, now)),
+                format!("{subject} on {} {}", self.target, end(ends, now)),
                 what,
             )
         }))
@@ -406,7 +424,7 @@ impl<'a> Store<'a> {
         let Some((_, ends)) = due else {
             return Ok(None);
         };
-        let (authority, cluster) = (self.authority(CURRENT, false, now)?, &self.plan.folder);
+        let (authority, cluster) = (self.load_ca(CURRENT, false, now)?, &self.plan.folder);
         let outcome = if !can_store {
             format!(
                 "CI cannot store new ones, so somebody with the CA key has to run `cargo xtask rollout {cluster}` on a workstation"
@@ -429,10 +447,10 @@ impl<'a> Store<'a> {
         if self.holders.is_empty() || !folder.join(CERTIFICATE).exists() {
             return Ok(None);
         }
-        let Ok(authority) = Authority::read(&folder, now)? else {
+        let Ok(authority) = CertificateAuthority::read(&folder, now)? else {
             return Ok(None);
         };
-        let [own, members] = self.ends(&authority, now)?;
+        let [own, members] = self.expiry_times(&authority, now)?;
         // New certificates of an authority that ends soon would not help.
         Ok(Some(if own.1 < now + SOON * DAY {
             own
@@ -442,14 +460,18 @@ impl<'a> Store<'a> {
     }
 
     /// When an authority ends, and when the first certificate of a member does.
-    fn ends(&self, authority: &Authority, now: i64) -> Result<[(&'static str, i64); 2], Failure> {
+    fn expiry_times(
+        &self,
+        authority: &CertificateAuthority,
+        now: i64,
+    ) -> Result<[(&'static str, i64); 2], Failure> {
         let mut first = authority.valid[1];
         for holder in self.servers() {
             if let Ok(Some(own)) = authority.examined(holder.name.as_str(), now)? {
                 first = first.min(own.valid[1]);
             }
         }
-        Ok([(AUTHORITY, authority.valid[1]), (CERTIFICATES, first)])
+        Ok([(CA, authority.valid[1]), (CERTIFICATES, first)])
     }
 
     /// What to do about a CA whose key this clone lacks.
@@ -457,8 +479,8 @@ impl<'a> Store<'a> {
         let key = self.folder.join(CURRENT).join(KEY);
         format!(
             "new members and renewals need the CA's private key, which no host has: copy {} from a colleague; if it is lost, check out the commit that runs, and replace the CA with `{}`",
-            self.workspace.shown(&key),
-            self.rotate(AUTHORITY)
+            self.workspace.display_path(&key),
+            self.rotate(CA)
         )
     }
 
@@ -467,22 +489,26 @@ impl<'a> Store<'a> {
             "run `{}`; if {} does not run there, delete {} instead",
             self.rotate(what),
             self.plan.folder,
-            self.workspace.shown(&self.folder)
+            self.workspace.display_path(&self.folder)
         )
     }
 
-    pub(super) fn servers(&self) -> Vec<&Holder<'a>> {
+    pub(super) fn servers(&self) -> Vec<&CertificateHolder<'a>> {
         let all = self.holders.iter();
         all.filter(|holder| holder.tls.serves.is_some()).collect()
     }
 
     pub(super) fn refusal(&self, path: &Utf8Path, why: &str) -> Failure {
-        Failure::Machine(format!("{}: {why}", self.workspace.shown(path)))
+        Failure::Machine(format!("{}: {why}", self.workspace.display_path(path)))
     }
 }
 
 /// Whether a certificate has the names that Lurus would give it now.
-fn fits(own: &Signed, holder: &Holder<'_>, authority: &Authority) -> bool {
+fn has_expected_names(
+    own: &SignedCertificate,
+    holder: &CertificateHolder<'_>,
+    authority: &CertificateAuthority,
+) -> bool {
     own.names == holder.names && (own.has_addresses_as_names || authority.is_constrained)
 }
 
@@ -495,12 +521,12 @@ fn end(ends: i64, now: i64) -> String {
 /// The two things that can be replaced, as the label `of` of the expiry metric has them.
 pub(super) const CERTIFICATES: &str = "certificates";
 
-pub(super) const AUTHORITY: &str = "authority";
+pub(super) const CA: &str = "authority";
 
 /// The option of `rotate` that replaces one of these.
 pub(super) fn option(what: &str) -> &'static str {
     match what {
-        AUTHORITY => Phase::TrustBoth.option(),
+        CA => Phase::TrustBoth.option(),
         _ => Phase::Renew.option(),
     }
 }

@@ -1,18 +1,18 @@
 use std::process::Command;
 use std::sync::{Arc, LazyLock};
 
-use lurus_spec::plan::{Cost, Serves};
+use lurus_spec::plan::{Cost, ServerCertificate};
 use lurus_spec::targets::Target;
 use lurus_spec::targets::local::Local;
 
 use super::super::certificate::DAY;
-use super::super::file::{files_below, parent, put};
+use super::super::file::{files_below, parent, write_private};
 use super::*;
 use crate::Spec;
 use crate::planner::rotation::certificates::Phase;
 
 /// A cluster in which PostgreSQL serves TLS, and Redis only verifies others.
-pub(crate) struct Place {
+pub(crate) struct Fixture {
     _directory: tempfile::TempDir,
     pub(crate) workspace: Workspace,
     pub(crate) compiled: Arc<Compiled>,
@@ -33,7 +33,7 @@ pub(crate) fn with_tls(pg: Option<Tls>) -> Arc<Compiled> {
 }
 
 pub(crate) fn serving(names: &[&str]) -> Tls {
-    let serves = Serves {
+    let serves = ServerCertificate {
         advertises: false,
         renewal: Cost::Reload("reload".to_owned()),
         fronts: Vec::new(),
@@ -47,7 +47,7 @@ pub(crate) fn serving(names: &[&str]) -> Tls {
     }
 }
 
-impl Place {
+impl Fixture {
     pub(crate) fn new() -> Self {
         static COMPILED: LazyLock<Arc<Compiled>> = LazyLock::new(|| with_tls(Some(serving(&[]))));
         let directory = tempfile::tempdir().unwrap();
@@ -62,7 +62,7 @@ impl Place {
     /// With certificates for these targets. All tests get the same ones, because `openssl` takes most of their time.
     pub(crate) fn provided(targets: &[&dyn Target]) -> Self {
         static FILES: LazyLock<Vec<(String, String)>> = LazyLock::new(|| {
-            let place = Place::new();
+            let place = Fixture::new();
             provide_for(&place.workspace, &place.compiled, |_| true).unwrap();
             let paths = files_below(&place.path("")).unwrap().into_iter();
             paths.map(|path| (place.read(&path), path)).collect()
@@ -72,7 +72,7 @@ impl Place {
             let store = format!("provided/tls.d/{}/current/", target.name());
             for (text, path) in FILES.iter().filter(|(_, path)| path.starts_with(&store)) {
                 fs::create_dir_all(parent(&place.path(path))).unwrap();
-                put(&place.path(path), text).unwrap();
+                write_private(&place.path(path), text).unwrap();
             }
             place.store(*target).provide(now()).unwrap();
         }
@@ -132,9 +132,9 @@ pub(crate) fn of_team(days: u32, more: &str) -> String {
 
 #[test]
 fn each_host_gets_the_keys_of_its_own_servers_and_no_other() {
-    let mut place = Place::new();
+    let mut place = Fixture::new();
     provide_for(&place.workspace, &place.compiled, |_| true).unwrap();
-    let files = |place: &Place| place.sh("hosts", "find . -type f | sort | xargs");
+    let files = |place: &Fixture| place.sh("hosts", "find . -type f | sort | xargs");
     assert_eq!(
         files(&place).replace("provided/tls.d/", ""),
         "./node-1/cache-1/ca.crt ./node-1/pg-1/ca.crt ./node-1/pg-1/tls.crt ./node-1/pg-1/tls.key \
@@ -169,26 +169,26 @@ fn each_host_gets_the_keys_of_its_own_servers_and_no_other() {
 
 #[test]
 fn another_name_gives_another_certificate_of_the_same_authority() {
-    let mut place = Place::provided(&[&Local]);
+    let mut place = Fixture::provided(&[&Local]);
     let before = place.read("local/provided/tls.d/pg-1/ca.crt");
     place.serve(&["db.example.com"]);
     place.store(&Local).provide(now()).unwrap();
     let verify = format!("{STRICT} tls.crt; {SHOW} | grep DNS:db.example.com; cat ca.crt");
-    let said = place.sh("local/provided/tls.d/pg-1", &verify);
-    assert!(said.ends_with(&before));
+    let output = place.sh("local/provided/tls.d/pg-1", &verify);
+    assert!(output.ends_with(&before));
 }
 
 #[test]
 fn members_show_the_intermediate_authority_of_a_team_and_trust_its_root() {
-    let place = Place::new();
+    let place = Fixture::new();
     place.sh(CURRENT, &of_team(100, ""));
     let store = place.store(&Local);
     store.provide(now()).unwrap();
-    let said = place.sh(
+    let output = place.sh(
         "local/provided/tls.d/pg-1",
         &format!("{STRICT} tls.crt >&2; cat ca.crt"),
     );
-    assert_eq!(said, place.read(&format!("{CURRENT}/root.crt")));
+    assert_eq!(output, place.read(&format!("{CURRENT}/root.crt")));
     assert!(store.ending(now() + 60 * DAY).unwrap().is_none());
     let (_, what) = store.ending(now() + 80 * DAY).unwrap().unwrap();
     assert_eq!(what, "authority");
@@ -219,7 +219,7 @@ fn an_authority_that_members_could_not_use_is_refused() {
         (of_team(99, "") + "; rm ca.crt", 0, "ca.crt is missing"),
         (of_team(99, limited), 0, "permitted subtree violation"),
     ] {
-        let place = Place::new();
+        let place = Fixture::new();
         place.sh(CURRENT, &script);
         let why = place.refusal(now() + days * DAY);
         assert!(why.contains(expected), "{expected}: {why}");
@@ -229,7 +229,7 @@ fn an_authority_that_members_could_not_use_is_refused() {
 
 #[test]
 fn without_the_key_of_its_authority_a_team_brings_the_certificates() {
-    let place = Place::new();
+    let place = Fixture::new();
     place.sh(CURRENT, &(of_team(99, "") + "; rm ca.key"));
     let why = place.refusal(now());
     assert!(
@@ -271,7 +271,7 @@ fn without_the_key_of_its_authority_a_team_brings_the_certificates() {
 
 #[test]
 fn an_authority_is_not_exchanged_under_running_members() {
-    let place = Place::provided(&[&Local]);
+    let place = Fixture::provided(&[&Local]);
     place.sh(CURRENT, &of_team(99, ""));
     let why = place.refusal(now());
     assert!(why.contains("rotate shop --ca --on local`"), "{why}");
@@ -282,7 +282,7 @@ const LAX: &str = "certify ca 99 ca basicConstraints=critical,CA:TRUE";
 
 #[test]
 fn a_new_ca_that_strict_clients_reject_is_refused_with_a_command_that_fixes_it() {
-    let place = Place::new();
+    let place = Fixture::new();
     place.sh(CURRENT, LAX);
     let why = place.refusal(now());
     assert!(why.contains("does not include key usage"), "{why}");
@@ -296,7 +296,7 @@ fn a_new_ca_that_strict_clients_reject_is_refused_with_a_command_that_fixes_it()
 
 #[test]
 fn such_a_ca_in_use_is_a_warning_and_can_be_replaced_by_a_strict_one() {
-    let (place, next) = (Place::new(), "provided/tls.d/local/next");
+    let (place, next) = (Fixture::new(), "provided/tls.d/local/next");
     place.sh(CURRENT, &format!("{LAX}; cp ca.crt .."));
     let store = place.store(&Local);
     store.provide(now()).unwrap();
@@ -318,12 +318,12 @@ fn such_a_ca_in_use_is_a_warning_and_can_be_replaced_by_a_strict_one() {
 fn an_address_is_a_dns_name_too_unless_the_ca_has_name_constraints() {
     let limited = "'nameConstraints=excluded;DNS:example.com'";
     for (more, is_reissued) in [("", true), (limited, false)] {
-        let (place, current) = (Place::new(), "provided/tls.d/hosts/current");
+        let (place, current) = (Fixture::new(), "provided/tls.d/hosts/current");
         place.sh(current, &of_team(99, more));
         let store = place.store(&Hosts);
         let mut holders = store.holders.iter();
         let names = &holders
-            .find(|own| own.name.as_str() == "pg-1")
+            .find(|holder| holder.name.as_str() == "pg-1")
             .unwrap()
             .names;
         let is_address = |name: &&String| name.parse::<std::net::IpAddr>().is_ok();
@@ -339,13 +339,16 @@ fn an_address_is_a_dns_name_too_unless_the_ca_has_name_constraints() {
         );
         place.sh(&format!("{current}/pg-1"), &script);
         store.provide(now()).unwrap();
-        let said = place.sh("hosts/node-1/provided/tls.d/pg-1", SHOW);
+        let output = place.sh("hosts/node-1/provided/tls.d/pg-1", SHOW);
         let address = names.iter().find(is_address).unwrap();
-        assert!(said.contains(&format!("IP Address:{address}")), "{said}");
+        assert!(
+            output.contains(&format!("IP Address:{address}")),
+            "{output}"
+        );
         assert_eq!(
-            said.contains(&format!("DNS:{address}")),
+            output.contains(&format!("DNS:{address}")),
             is_reissued,
-            "{said}"
+            "{output}"
         );
         assert!(store.provide(now()).unwrap().is_empty());
     }
@@ -353,7 +356,7 @@ fn an_address_is_a_dns_name_too_unless_the_ca_has_name_constraints() {
 
 #[test]
 fn a_rollout_renews_what_is_due_where_it_can_sign_and_store() {
-    let place = Place::provided(&[&Hosts]);
+    let place = Fixture::provided(&[&Hosts]);
     let store = place.store(&Hosts);
     let ends = || store.first_end(now()).unwrap().unwrap().1;
     let first = ends();
@@ -375,7 +378,7 @@ fn a_rollout_renews_what_is_due_where_it_can_sign_and_store() {
 
 #[test]
 fn a_weak_certificate_that_was_noted_as_good_is_reported_and_replaced() {
-    let place = Place::provided(&[&Local]);
+    let place = Fixture::provided(&[&Local]);
     let store = place.store(&Local);
     place.sh(CURRENT, "weaken pg-1");
     let (why, _) = store.ending(now()).unwrap().unwrap();

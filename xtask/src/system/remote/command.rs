@@ -7,8 +7,8 @@ pub(crate) struct Root<'h>(pub(crate) &'h str);
 
 impl Root<'_> {
     /// A program with its arguments.
-    pub(crate) fn run(self, words: &[&str]) -> String {
-        quoted(&["ssh", self.0, &format!("sudo {}", quoted(words))])
+    pub(crate) fn run(self, args: &[&str]) -> String {
+        quoted(&["ssh", self.0, &format!("sudo {}", quoted(args))])
     }
 
     /// A shell program, which ends at its first failure. Its input stays free for data.

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use super::{last_line, process};
 
 /// How long a line may print nothing.
-const LONGEST: Duration = Duration::from_secs(60);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A line that keeps printing gets this many times its limit: its host is busy, and must not be reported as down.
 const BUSY_FACTOR: u32 = 5;
@@ -17,7 +17,7 @@ const BUSY_FACTOR: u32 = 5;
 const RETRIES: [Duration; 2] = [Duration::from_millis(200), Duration::from_secs(1)];
 
 /// Errors of ssh that have taken their time already, or that a second try does not change. Failed logins may get this machine banned.
-const LASTING: [&str; 6] = [
+const PERMANENT_ERRORS: [&str; 6] = [
     "timed out",
     "No route to host",
     "Could not resolve",
@@ -29,22 +29,22 @@ const LASTING: [&str; 6] = [
 /// Runs a line in a shell. Returns what it printed, or the last line that it printed before it failed.
 /// It has to be safe to repeat. An error is never an answer: it may come from ssh.
 pub(crate) fn ask(line: &str) -> Result<String, String> {
-    match ask_with_code(line) {
+    match query_with_code(line) {
         (Some(0), out) => Ok(out),
         (_, why) => Err(why),
     }
 }
 
 /// The same with the exit code; `None` if the line has not run to its end.
-pub(crate) fn ask_with_code(line: &str) -> (Option<i32>, String) {
+pub(crate) fn query_with_code(line: &str) -> (Option<i32>, String) {
     let mut pauses = RETRIES.into_iter();
     let (status, out, error) = loop {
-        let (status, out, error) = match run(line, LONGEST) {
+        let (status, out, error) = match run(line, IDLE_TIMEOUT) {
             Ok(ended) => ended,
             Err(error) => return (None, format!("cannot run a shell: {error}")),
         };
         let is_dropped = status.and_then(|status| status.code()) == Some(255)
-            && !LASTING
+            && !PERMANENT_ERRORS
                 .iter()
                 .any(|lasting| error.contains(lasting) || out.contains(lasting));
         match pauses.next().filter(|_| is_dropped) {
@@ -57,7 +57,7 @@ pub(crate) fn ask_with_code(line: &str) -> (Option<i32>, String) {
         Some(status) => last_line(&error)
             .or_else(|| last_line(&out))
             .map_or_else(|| format!("it ended with {status}"), str::to_owned),
-        None => format!("no answer within {} s", LONGEST.as_secs()),
+        None => format!("no answer within {} s", IDLE_TIMEOUT.as_secs()),
     };
     (status.and_then(|status| status.code()), text)
 }
@@ -76,7 +76,7 @@ fn run(line: &str, longest: Duration) -> io::Result<(Option<ExitStatus>, String,
     let mut command = process::shell(line);
     command.stdin(Stdio::null());
     command.stdout(out.try_clone()?).stderr(error.try_clone()?);
-    let mut silence = Silence::since(Instant::now());
+    let mut silence = IdleTimer::since(Instant::now());
     let status = process::wait(&mut command.spawn()?, longest * BUSY_FACTOR, || {
         let printed = out.metadata().map_or(0, |file| file.len());
         silence.length(printed, Instant::now()) < longest
@@ -91,12 +91,12 @@ fn run(line: &str, longest: Duration) -> io::Result<(Option<ExitStatus>, String,
 }
 
 /// The time since an output has last grown.
-struct Silence {
+struct IdleTimer {
     printed: u64,
     since: Instant,
 }
 
-impl Silence {
+impl IdleTimer {
     fn since(since: Instant) -> Self {
         Self { printed: 0, since }
     }
@@ -116,7 +116,7 @@ mod tests {
     #[test]
     fn a_slow_answer_is_not_silence() {
         let start = Instant::now();
-        let mut silence = Silence::since(start);
+        let mut silence = IdleTimer::since(start);
         let lengths = [(0, 50), (10, 55), (10, 100), (20, 110), (20, 171)]
             .map(|(printed, second)| silence.length(printed, start + Duration::from_secs(second)));
         assert_eq!(lengths.map(|length| length.as_secs()), [50, 0, 45, 0, 61]);

@@ -1,6 +1,6 @@
 //! The fields of a team's rules, for `settings.txt`.
 
-use super::{Located, WrittenGroup, WrittenRule, WrittenRules, WrittenText};
+use super::{CustomRule, CustomRuleGroup, CustomRules, Located, LocatedText};
 use crate::literal::Duration;
 use crate::model::RuleFile;
 use crate::model::leaves::{Leaves, Nested};
@@ -12,7 +12,7 @@ impl Nested for RuleFile {
 
     fn leaves(&self, leaves: &mut Leaves) {
         leaves.item("", &self.path);
-        let file = WrittenRules::read(self);
+        let file = CustomRules::read(self);
         leaves.key(&file.stem);
         for group in &file.groups {
             leaves.within("group", &|leaves| group.leaves(leaves));
@@ -20,7 +20,7 @@ impl Nested for RuleFile {
     }
 }
 
-impl Nested for WrittenGroup {
+impl Nested for CustomRuleGroup {
     fn leaves(&self, leaves: &mut Leaves) {
         let Self {
             name,
@@ -42,7 +42,7 @@ impl Nested for WrittenGroup {
     }
 }
 
-impl Nested for WrittenRule {
+impl Nested for CustomRule {
     fn leaves(&self, leaves: &mut Leaves) {
         let Self {
             kind,
@@ -70,7 +70,7 @@ fn add_time(leaves: &mut Leaves, field: &str, time: Option<&Located<Duration>>) 
     }
 }
 
-fn add_texts(leaves: &mut Leaves, field: &str, texts: &[(Located<String>, WrittenText)]) {
+fn add_texts(leaves: &mut Leaves, field: &str, texts: &[(Located<String>, LocatedText)]) {
     for (key, text) in texts {
         leaves.entry(field, &key.value, &text.text, &text.origin);
     }

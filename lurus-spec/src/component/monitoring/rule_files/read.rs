@@ -2,13 +2,13 @@
 
 use crate::component::did_you_mean;
 use crate::component::monitoring::rule_files::{
-    Located, WrittenGroup, WrittenKind, WrittenRule, WrittenRules, WrittenText, template,
+    CustomRule, CustomRuleGroup, CustomRuleKind, CustomRules, Located, LocatedText, template,
 };
 use crate::literal::Duration;
 use crate::model::RuleFile;
 use crate::promql::{self, Feature};
 use crate::report::{Code, Diagnostic, Lines};
-use crate::yaml::read::{Value, Written, read as read_yaml};
+use crate::yaml::read::{Spanned, Value, read as read_yaml};
 
 /// The code for mistakes in the form of a rule file.
 const FORM: Code = Code::new("L1106");
@@ -47,23 +47,23 @@ const OF_RULE: &[&str] = &[
     "annotations",
 ];
 
-pub(super) fn read(file: &RuleFile) -> WrittenRules {
+pub(super) fn read(file: &RuleFile) -> CustomRules {
     if file.path.starts_with(FOLDER) && !has_ending(&file.path) {
         let title = format!("{} is ignored", file.path);
         let rename = format!("rename it so that it ends with `.yml`, or move it out of {FOLDER}");
         let place = Lines::of(&file.path, "").origin(0);
         let finding = Diagnostic::warning(FORM, title).primary(place, "");
-        return WrittenRules {
+        return CustomRules {
             stem: String::new(),
             groups: Vec::new(),
-            mistakes: vec![finding.help(rename)],
+            errors: vec![finding.help(rename)],
             features: Vec::new(),
         };
     }
     let stem = stem(&file.path);
     let mut reader = Reader {
         lines: Lines::of(&file.path, &file.text),
-        mistakes: Vec::new(),
+        errors: Vec::new(),
         features: Vec::new(),
     };
     let can_be_copied = |c: char| c.is_ascii_alphanumeric() || matches!(c, '_' | '-' | '.');
@@ -71,7 +71,7 @@ pub(super) fn read(file: &RuleFile) -> WrittenRules {
         let why = format!("`{stem}` is not a valid file name on a host: it contains `{sign}`");
         let help =
             "rename the file to one such as `alert_rules.yml`: letters, digits, `_`, `-` and `.`";
-        reader.tell(0, why, help);
+        reader.report_error(0, why, help);
     }
     let groups = match read_yaml(&file.text) {
         Ok(document) => {
@@ -80,30 +80,30 @@ pub(super) fn read(file: &RuleFile) -> WrittenRules {
                 let finding = Diagnostic::warning(FORM, why)
                     .primary(reader.lines.origin(next), "a second document begins here")
                     .help("remove this line and the second `groups:`");
-                reader.mistakes.push(finding);
+                reader.errors.push(finding);
             }
             // A file with only comments has no rules yet.
             document.root.map_or_default(|root| reader.file(&root))
         }
-        Err(mistake) => {
-            let why = format!("{} is not valid YAML: {}", file.path, mistake.why);
-            let place = reader.lines.origin(mistake.at);
+        Err(error) => {
+            let why = format!("{} is not valid YAML: {}", file.path, error.why);
+            let place = reader.lines.origin(error.at);
             let finding = Diagnostic::error(FORM, why).primary(place, "");
-            reader.mistakes.push(finding);
+            reader.errors.push(finding);
             Vec::new()
         }
     };
-    let mut mistakes: Vec<Diagnostic> = Vec::new();
-    for mistake in reader.mistakes {
+    let mut errors: Vec<Diagnostic> = Vec::new();
+    for error in reader.errors {
         // An alias is read at every place where it is used, so its mistakes repeat.
-        if !mistakes.contains(&mistake) {
-            mistakes.push(mistake);
+        if !errors.contains(&error) {
+            errors.push(error);
         }
     }
-    WrittenRules {
+    CustomRules {
         stem,
         groups,
-        mistakes,
+        errors,
         features: reader.features,
     }
 }
@@ -124,7 +124,7 @@ fn has_ending(path: &str) -> bool {
 
 struct Reader<'f> {
     lines: Lines<'f>,
-    mistakes: Vec<Diagnostic>,
+    errors: Vec<Diagnostic>,
     features: Vec<Located<Feature>>,
 }
 
@@ -132,24 +132,24 @@ struct Reader<'f> {
 struct Table<'w> {
     /// The position where it begins.
     at: usize,
-    entries: &'w [(Written, Written)],
+    entries: &'w [(Spanned, Spanned)],
 }
 
 impl<'w> Table<'w> {
-    fn find(&self, key: &str) -> Option<&'w Written> {
+    fn find(&self, key: &str) -> Option<&'w Spanned> {
         let mut entries = self.entries.iter();
         let found = entries.find(|(other, _)| other.text() == Some(key));
         found
             .map(|(_, value)| value)
-            .filter(|value| !value.is_nothing())
+            .filter(|value| !value.is_null())
     }
 }
 
 impl Reader<'_> {
     /// Records a mistake at a position.
-    fn tell(&mut self, at: usize, why: impl Into<String>, help: impl Into<String>) {
+    fn report_error(&mut self, at: usize, why: impl Into<String>, help: impl Into<String>) {
         let finding = Diagnostic::error(FORM, why).primary(self.lines.origin(at), "");
-        self.mistakes.push(finding.help(help));
+        self.errors.push(finding.help(help));
     }
 
     /// Notes a part that releases before this one refuse.
@@ -166,14 +166,14 @@ impl Reader<'_> {
         });
     }
 
-    fn file(&mut self, root: &Written) -> Vec<WrittenGroup> {
+    fn file(&mut self, root: &Spanned) -> Vec<CustomRuleGroup> {
         let Some(table) = self.table(root, "a rule file", &["groups"]) else {
             return Vec::new();
         };
         let Some(groups) = table.find("groups") else {
             return Vec::new();
         };
-        let mut read: Vec<WrittenGroup> = Vec::new();
+        let mut read: Vec<CustomRuleGroup> = Vec::new();
         for item in self.list(groups, "`groups`") {
             let Some(group) = self.group(item) else {
                 continue;
@@ -182,14 +182,14 @@ impl Reader<'_> {
             if read.iter().any(|other| &other.name.value == name) {
                 let why = format!("two groups are named `{name}`");
                 let help = "merge them, or rename one";
-                self.tell(item.source.start, why, help);
+                self.report_error(item.source.start, why, help);
             }
             read.push(group);
         }
         read
     }
 
-    fn group(&mut self, item: &Written) -> Option<WrittenGroup> {
+    fn group(&mut self, item: &Spanned) -> Option<CustomRuleGroup> {
         let table = self.table(item, "a group", OF_GROUP)?;
         let name = self.needed(&table, "name", "the group");
         let name = name.and_then(|name| self.name(name, "a group"));
@@ -208,10 +208,10 @@ impl Reader<'_> {
             .and_then(|value| self.time(value, "query_offset"));
         let labels = self.texts(&table, "labels", false);
         let limit = table.find("limit").and_then(|value| {
-            let number = value.text().and_then(whole);
+            let number = value.text().and_then(parse_integer);
             if number.is_none() {
                 let help = "write a whole number, or leave it out";
-                self.tell(
+                self.report_error(
                     value.source.start,
                     "`limit` must be a number of results",
                     help,
@@ -225,7 +225,7 @@ impl Reader<'_> {
             .into_iter()
             .filter_map(|rule| self.rule(rule))
             .collect();
-        Some(WrittenGroup {
+        Some(CustomRuleGroup {
             name: name?,
             interval,
             query_offset,
@@ -235,43 +235,43 @@ impl Reader<'_> {
         })
     }
 
-    fn rule(&mut self, item: &Written) -> Option<WrittenRule> {
+    fn rule(&mut self, item: &Spanned) -> Option<CustomRule> {
         let at = item.source.start;
         let Value::Map(entries) = &item.value else {
             let help = "write `- alert: …` with `expr: …` below it";
-            self.tell(at, "a rule must be a mapping", help);
+            self.report_error(at, "a rule must be a mapping", help);
             return None;
         };
         let has = |key: &str| {
-            let says = |value: &Written| !value.is_nothing() && value.text() != Some("");
+            let says = |value: &Spanned| !value.is_null() && value.text() != Some("");
             let mut entries = entries.iter();
             entries.any(|(other, value)| other.text() == Some(key) && says(value))
         };
         let (kind, what, key, keys) = match (has("alert"), has("record")) {
-            (true, false) => (WrittenKind::Alert, "an alert", "alert", OF_ALERT),
+            (true, false) => (CustomRuleKind::Alert, "an alert", "alert", OF_ALERT),
             (false, true) => (
-                WrittenKind::Recording,
+                CustomRuleKind::Recording,
                 "a recording rule",
                 "record",
                 OF_RECORDING,
             ),
             (true, true) => {
                 let why = "a rule cannot have both `alert` and `record`";
-                self.tell(at, why, "split it into two rules");
+                self.report_error(at, why, "split it into two rules");
                 return None;
             }
             (false, false) => {
                 self.unknown(entries.iter(), "a rule", OF_RULE);
                 let help = "write `alert: …` or `record: …` with a name";
-                self.tell(at, "this rule has neither `alert` nor `record`", help);
+                self.report_error(at, "this rule has neither `alert` nor `record`", help);
                 return None;
             }
         };
-        let is_recording = kind == WrittenKind::Recording;
+        let is_recording = kind == CustomRuleKind::Recording;
         // A key of the other kind of rule is allowed if its value is empty.
         let said = entries.iter().filter(|(key, value)| {
             let key = key.text().unwrap_or_default();
-            !(says_nothing(value) && (is_recording || key == "record") && OF_RULE.contains(&key))
+            !(is_empty(value) && (is_recording || key == "record") && OF_RULE.contains(&key))
         });
         self.unknown(said, what, keys);
         let table = Table { at, entries };
@@ -281,14 +281,14 @@ impl Reader<'_> {
         let expression = expression.and_then(|value| self.text(value, "`expr`"));
         let mut time = |key: &str| table.find(key).and_then(|value| self.time(value, key));
         let (hold, keep_firing) = match kind {
-            WrittenKind::Alert => (time("for"), time("keep_firing_for")),
-            WrittenKind::Recording => (None, None),
+            CustomRuleKind::Alert => (time("for"), time("keep_firing_for")),
+            CustomRuleKind::Recording => (None, None),
         };
         // Only the texts of alerts are templates.
         let labels = self.texts(&table, "labels", !is_recording);
         let annotations = self.texts(&table, "annotations", !is_recording);
         let name = name?;
-        if is_recording && !is_plain(&name.value, "_:") {
+        if is_recording && !is_legacy_name(&name.value, "_:") {
             self.newer(at, format!("series such as `{}`", name.value), "3.2");
         }
         if is_recording && name.value.contains(['{', '}']) {
@@ -296,9 +296,9 @@ impl Reader<'_> {
             let finding = Diagnostic::error(FORM, title)
                 .primary(name.origin.clone(), "a name cannot contain braces")
                 .help("write one such as `job:http_requests:rate5m`, and labels under `labels:`");
-            self.mistakes.push(finding);
+            self.errors.push(finding);
         }
-        Some(WrittenRule {
+        Some(CustomRule {
             kind,
             name,
             expression: expression?,
@@ -314,14 +314,14 @@ impl Reader<'_> {
         table: &Table<'_>,
         key: &str,
         are_templates: bool,
-    ) -> Vec<(Located<String>, WrittenText)> {
+    ) -> Vec<(Located<String>, LocatedText)> {
         let Some(value) = table.find(key) else {
             return Vec::new();
         };
         let Value::Map(entries) = &value.value else {
             let why = format!("`{key}` must be a mapping of strings");
             let help = format!("write `{key}:`, and below it one `name: value` on each line");
-            self.tell(value.source.start, why, help);
+            self.report_error(value.source.start, why, help);
             return Vec::new();
         };
         let mut texts = Vec::new();
@@ -330,7 +330,7 @@ impl Reader<'_> {
             let Some(name) = self.name(name, key) else {
                 continue;
             };
-            if !is_plain(&name.value, "_") {
+            if !is_legacy_name(&name.value, "_") {
                 self.newer(at, format!("names such as `{}`", name.value), "3.0");
             }
             // Annotations do not reserve this name.
@@ -339,17 +339,17 @@ impl Reader<'_> {
                 let finding = Diagnostic::error(FORM, title)
                     .primary(name.origin.clone(), "this is the name of the series")
                     .help("write another one, such as `severity`");
-                self.mistakes.push(finding);
+                self.errors.push(finding);
             }
             let Some(text) = self.text(text, &format!("`{}`", name.value)) else {
                 continue;
             };
-            if are_templates && let Err(wrong) = template::look(&text.text) {
-                let title = format!("`{}` is not a valid template: {}", name.value, wrong.why);
+            if are_templates && let Err(error) = template::check_template(&text.text) {
+                let title = format!("`{}` is not a valid template: {}", name.value, error.reason);
                 let finding = Diagnostic::error(FORM, title)
-                    .primary(text.place(wrong.at), "")
-                    .help(wrong.help);
-                self.mistakes.push(finding);
+                    .primary(text.place(error.at), "")
+                    .help(error.help);
+                self.errors.push(finding);
             }
             texts.push((name, text));
         }
@@ -357,11 +357,11 @@ impl Reader<'_> {
     }
 
     /// Returns the table after checking its keys against the allowed ones.
-    fn table<'w>(&mut self, item: &'w Written, what: &str, keys: &[&str]) -> Option<Table<'w>> {
+    fn table<'w>(&mut self, item: &'w Spanned, what: &str, keys: &[&str]) -> Option<Table<'w>> {
         let at = item.source.start;
         let Value::Map(entries) = &item.value else {
             let help = format!("write `{}: …`", keys[0]);
-            self.tell(at, format!("{what} must be a mapping"), help);
+            self.report_error(at, format!("{what} must be a mapping"), help);
             return None;
         };
         self.unknown(entries.iter(), what, keys);
@@ -370,7 +370,7 @@ impl Reader<'_> {
 
     fn unknown<'w>(
         &mut self,
-        entries: impl Iterator<Item = &'w (Written, Written)>,
+        entries: impl Iterator<Item = &'w (Spanned, Spanned)>,
         what: &str,
         keys: &[&str],
     ) {
@@ -382,37 +382,37 @@ impl Reader<'_> {
             let otherwise = format!("the keys are `{}`", keys.join("`, `"));
             let help = did_you_mean(name, keys.iter().copied(), otherwise);
             let why = format!("unknown key `{name}` in {what}");
-            self.tell(key.source.start, why, help);
+            self.report_error(key.source.start, why, help);
         }
     }
 
-    fn needed<'w>(&mut self, table: &Table<'w>, key: &str, what: &str) -> Option<&'w Written> {
+    fn needed<'w>(&mut self, table: &Table<'w>, key: &str, what: &str) -> Option<&'w Spanned> {
         let found = table.find(key);
         if found.is_none() {
             let help = format!("write `{key}: …`");
-            self.tell(table.at, format!("{what} has no `{key}`"), help);
+            self.report_error(table.at, format!("{what} has no `{key}`"), help);
         }
         found
     }
 
     /// The items of a list. Items with only a dash are skipped.
-    fn list<'w>(&mut self, value: &'w Written, what: &str) -> Vec<&'w Written> {
+    fn list<'w>(&mut self, value: &'w Spanned, what: &str) -> Vec<&'w Spanned> {
         match &value.value {
-            Value::Seq(items) => items.iter().filter(|item| !item.is_nothing()).collect(),
+            Value::Seq(items) => items.iter().filter(|item| !item.is_null()).collect(),
             Value::Text(_) | Value::Map(_) => {
                 let help = "begin each of its items with `- `";
-                self.tell(value.source.start, format!("{what} must be a list"), help);
+                self.report_error(value.source.start, format!("{what} must be a list"), help);
                 Vec::new()
             }
         }
     }
 
-    fn name(&mut self, value: &Written, what: &str) -> Option<Located<String>> {
+    fn name(&mut self, value: &Spanned, what: &str) -> Option<Located<String>> {
         let origin = self.lines.origin(value.source.start);
         let name = self.text(value, &format!("the name in `{what}`"))?;
         if name.text.is_empty() {
             let why = format!("the name in `{what}` is empty");
-            self.tell(value.source.start, why, "write a name");
+            self.report_error(value.source.start, why, "write a name");
             return None;
         }
         Some(Located {
@@ -421,7 +421,7 @@ impl Reader<'_> {
         })
     }
 
-    fn time(&mut self, value: &Written, key: &str) -> Option<Located<Duration>> {
+    fn time(&mut self, value: &Spanned, key: &str) -> Option<Located<Duration>> {
         let text = value.text().unwrap_or_default();
         // 0 is the only duration that needs no unit.
         let read = match text {
@@ -433,35 +433,35 @@ impl Reader<'_> {
                 value: time,
                 origin: self.lines.origin(value.source.start),
             }),
-            Err(mistake) => {
+            Err(error) => {
                 let help = format!("write `{key}: 5m`");
-                self.tell(mistake.at, format!("`{key}` is not a duration"), help);
+                self.report_error(error.at, format!("`{key}` is not a duration"), help);
                 None
             }
         }
     }
 
-    fn text(&mut self, value: &Written, what: &str) -> Option<WrittenText> {
+    fn text(&mut self, value: &Spanned, what: &str) -> Option<LocatedText> {
         let at = value.source.start;
         let Some(text) = value.text() else {
             let help = "write a string, in quotes if it contains YAML special characters";
-            self.tell(at, format!("{what} is not a string"), help);
+            self.report_error(at, format!("{what} is not a string"), help);
             return None;
         };
         // An empty label removes the label.
-        let text = if value.is_nothing() { "" } else { text };
+        let text = if value.is_null() { "" } else { text };
         // These characters would be mistaken for placeholders that a target fills in.
         let is_private = |sign: &char| ('\u{F0000}'..='\u{FFFFF}').contains(sign);
         if let Some(sign) = text.chars().find(is_private) {
             let why = format!("{what} contains {}", sign.escape_unicode());
-            self.tell(at, why, "remove that unprintable character");
+            self.report_error(at, why, "remove that unprintable character");
             return None;
         }
-        let places = value.places(self.lines.text()).into_iter();
-        Some(WrittenText {
+        let places = value.offsets(self.lines.text()).into_iter();
+        Some(LocatedText {
             text: text.to_owned(),
             origin: self.lines.origin(at),
-            places: places
+            locations: places
                 .map(|(at, byte)| (at, self.lines.origin(byte)))
                 .collect(),
         })
@@ -469,18 +469,18 @@ impl Reader<'_> {
 }
 
 /// Whether a name has only letters, digits and these signs, as all names had before Prometheus 3.
-fn is_plain(name: &str, signs: &str) -> bool {
+fn is_legacy_name(name: &str, signs: &str) -> bool {
     let is_part = |c: char| c.is_ascii_alphanumeric() || signs.contains(c);
     name.chars().all(is_part) && !name.starts_with(|c: char| c.is_ascii_digit())
 }
 
 /// True when a value means the same as a missing one.
-fn says_nothing(value: &Written) -> bool {
+fn is_empty(value: &Spanned) -> bool {
     match &value.value {
         Value::Text(scalar) => {
             let is_no_time =
                 |text| promql::duration(text, 0).is_ok_and(|time| time == Duration::millis(0));
-            value.is_nothing() || matches!(&*scalar.text, "" | "0") || is_no_time(&scalar.text)
+            value.is_null() || matches!(&*scalar.text, "" | "0") || is_no_time(&scalar.text)
         }
         Value::Seq(_) => false,
         Value::Map(entries) => entries.is_empty(),
@@ -488,7 +488,7 @@ fn says_nothing(value: &Written) -> bool {
 }
 
 /// A whole number in YAML notation. A negative number counts as 0.
-fn whole(text: &str) -> Option<u32> {
+fn parse_integer(text: &str) -> Option<u32> {
     let number: f64 = text.replace('_', "").parse().ok()?;
     (number.fract() == 0.0).then(|| number.clamp(0.0, u32::MAX.into()) as u32)
 }

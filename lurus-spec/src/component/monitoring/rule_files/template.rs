@@ -16,7 +16,7 @@ use crate::report::nearest;
 const VARIABLES: [&str; 4] = ["labels", "externalLabels", "externalURL", "value"];
 
 /// The functions of Go templates.
-const GO: &[&str] = &[
+const GO_FUNCTIONS: &[&str] = &[
     "and", "call", "eq", "ge", "gt", "html", "index", "js", "le", "len", "lt", "ne", "not", "or",
     "print", "printf", "println", "slice", "urlquery",
 ];
@@ -60,16 +60,20 @@ const KEYWORDS: &[&str] = &[
 ];
 
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Wrong {
+pub(super) struct TemplateError {
     /// The position, as a byte offset.
     pub(super) at: usize,
-    pub(super) why: String,
+    pub(super) reason: String,
     pub(super) help: String,
 }
 
-fn wrong<T>(at: usize, why: impl Into<String>, help: impl Into<String>) -> Result<T, Wrong> {
-    let (why, help) = (why.into(), help.into());
-    Err(Wrong { at, why, help })
+fn error<T>(
+    at: usize,
+    reason: impl Into<String>,
+    help: impl Into<String>,
+) -> Result<T, TemplateError> {
+    let (reason, help) = (reason.into(), help.into());
+    Err(TemplateError { at, reason, help })
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -86,9 +90,9 @@ enum Token<'t> {
     /// A number, a string, `true`, `nil` or `.`, which no function is.
     Value,
     /// `:=` or `=`
-    Sets,
+    Assign,
     /// `|`, `(`, `)` or `,`
-    Sign(char),
+    Punctuation(char),
     /// The end of the action.
     End,
 }
@@ -103,7 +107,7 @@ struct Block<'t> {
     outside: Vec<&'t str>,
 }
 
-pub(super) fn look(text: &str) -> Result<(), Wrong> {
+pub(super) fn check_template(text: &str) -> Result<(), TemplateError> {
     let mut variables: Vec<&str> = [""].into_iter().chain(VARIABLES).collect();
     let mut open: Vec<Block<'_>> = Vec::new();
     let mut at = 0;
@@ -157,7 +161,7 @@ pub(super) fn look(text: &str) -> Result<(), Wrong> {
                 if word == "define" {
                     action.ends(word)?;
                     if open.len() > 1 {
-                        return wrong(
+                        return error(
                             place,
                             "`define` cannot be inside a block",
                             "move it to the beginning of the text",
@@ -171,13 +175,13 @@ pub(super) fn look(text: &str) -> Result<(), Wrong> {
                 let mut around = open.iter().rev().take_while(apart);
                 if !around.any(|block| block.word == "range" && !block.is_divided) {
                     let why = format!("`{{{{ {word} }}}}` is outside a `range`");
-                    return wrong(begin, why, "remove it");
+                    return error(begin, why, "remove it");
                 }
             }
             _ => {
                 let Some(block) = open.last_mut() else {
                     let why = format!("`{{{{ {word} }}}}` has no block to close");
-                    return wrong(begin, why, "remove it");
+                    return error(begin, why, "remove it");
                 };
                 if word == "end" {
                     action.ends(word)?;
@@ -187,7 +191,7 @@ pub(super) fn look(text: &str) -> Result<(), Wrong> {
                 }
                 if block.is_divided || matches!(block.word, "define" | "block") {
                     let why = format!("this `else` has no matching `{}`", block.word);
-                    return wrong(begin, why, "remove it, or write `{{ end }}` before it");
+                    return error(begin, why, "remove it, or write `{{ end }}` before it");
                 }
                 match action.after_space() {
                     Token::Keyword(again @ ("if" | "with")) if again == block.word => {
@@ -202,7 +206,7 @@ pub(super) fn look(text: &str) -> Result<(), Wrong> {
                         let help = format!(
                             "write `{{{{ else }}}}{{{{ {again} … }}}}`, and one more `{{{{ end }}}}`"
                         );
-                        return wrong(begin, why, help);
+                        return error(begin, why, help);
                     }
                     _ => {
                         action.ends(word)?;
@@ -216,7 +220,7 @@ pub(super) fn look(text: &str) -> Result<(), Wrong> {
         None => Ok(()),
         Some(block) => {
             let why = format!("`{{{{ {} … }}}}` is never closed", block.word);
-            wrong(block.at, why, "write `{{ end }}` after it")
+            error(block.at, why, "write `{{ end }}` after it")
         }
     }
 }
@@ -257,20 +261,20 @@ impl<'t> Action<'_, 't> {
     }
 
     /// The error for a token at a place where none of its kind can stand.
-    fn unexpected<T>(&self, context: &str) -> Result<T, Wrong> {
+    fn unexpected<T>(&self, context: &str) -> Result<T, TemplateError> {
         let what = match self.peek() {
-            Token::Sign(sign) => format!("`{sign}`"),
+            Token::Punctuation(sign) => format!("`{sign}`"),
             Token::Keyword(word) => format!("`{word}`"),
-            Token::Sets => "an assignment".to_owned(),
+            Token::Assign => "an assignment".to_owned(),
             Token::End => "the end".to_owned(),
             _ => "this".to_owned(),
         };
         let why = format!("{what} is not allowed here, in `{context}`");
-        wrong(self.at(), why, "write it as in `{{ $labels.instance }}`")
+        error(self.at(), why, "write it as in `{{ $labels.instance }}`")
     }
 
     /// Nothing else may follow in the action.
-    fn ends(&mut self, context: &str) -> Result<(), Wrong> {
+    fn ends(&mut self, context: &str) -> Result<(), TemplateError> {
         match self.after_space() {
             Token::End => Ok(()),
             _ => self.unexpected(context),
@@ -278,7 +282,7 @@ impl<'t> Action<'_, 't> {
     }
 
     /// The name of another template, in quotes.
-    fn name(&mut self, context: &str) -> Result<(), Wrong> {
+    fn name(&mut self, context: &str) -> Result<(), TemplateError> {
         match self.after_space() {
             Token::Value => {
                 self.next();
@@ -289,21 +293,21 @@ impl<'t> Action<'_, 't> {
     }
 
     /// Commands between `|`, with variables that take the result.
-    fn pipeline(&mut self, context: &str, end: Token<'t>) -> Result<(), Wrong> {
+    fn pipeline(&mut self, context: &str, end: Token<'t>) -> Result<(), TemplateError> {
         let mut declared = 0;
         while let Token::Variable(name) = self.after_space() {
             let mark = self.tokens;
             self.next();
             let next = self.after_space();
-            let is_first = next == Token::Sign(',') && context == "range" && declared == 0;
-            if !is_first && next != Token::Sets {
+            let is_first = next == Token::Punctuation(',') && context == "range" && declared == 0;
+            if !is_first && next != Token::Assign {
                 self.tokens = mark;
                 break;
             }
             self.next();
             self.variables.push(name);
             declared += 1;
-            if next == Token::Sets {
+            if next == Token::Assign {
                 break;
             }
         }
@@ -312,7 +316,7 @@ impl<'t> Action<'_, 't> {
             if self.after_space() == end {
                 if commands == 0 {
                     let why = format!("`{context}` has no value");
-                    return wrong(
+                    return error(
                         self.at(),
                         why,
                         "write one, such as `$value`, or leave it out",
@@ -323,7 +327,7 @@ impl<'t> Action<'_, 't> {
             }
             if commands > 0 && self.peek() == Token::Value {
                 let why = "only a function can follow `|`";
-                return wrong(
+                return error(
                     self.at(),
                     why,
                     "write a function after `|`, such as `humanize`",
@@ -335,7 +339,7 @@ impl<'t> Action<'_, 't> {
     }
 
     /// A function or a value, with its arguments.
-    fn command(&mut self, context: &str) -> Result<(), Wrong> {
+    fn command(&mut self, context: &str) -> Result<(), TemplateError> {
         let mut operands = 0;
         loop {
             let at = {
@@ -358,23 +362,23 @@ impl<'t> Action<'_, 't> {
                             Some(meant) => format!("did you mean `${meant}`?"),
                             None => "write `$labels`, `$value` or `$externalLabels`".to_owned(),
                         };
-                        return wrong(at, format!("there is no `${name}`"), help);
+                        return error(at, format!("there is no `${name}`"), help);
                     }
                     self.next();
                 }
                 Token::Word(word) => {
-                    let mut known = [GO, PROMETHEUS].concat();
+                    let mut known = [GO_FUNCTIONS, PROMETHEUS].concat();
                     if !known.contains(&word) {
                         known.sort_unstable();
                         let otherwise = "write a string in quotes, and a label as `$labels.name`";
                         let help = did_you_mean(word, known, otherwise);
-                        return wrong(at, format!("there is no function `{word}`"), help);
+                        return error(at, format!("there is no function `{word}`"), help);
                     }
                     self.next();
                 }
-                Token::Sign('(') => {
+                Token::Punctuation('(') => {
                     self.next();
-                    self.pipeline("( )", Token::Sign(')'))?;
+                    self.pipeline("( )", Token::Punctuation(')'))?;
                 }
                 _ if operands == 0 => return self.unexpected(context),
                 // A space before the end, or before `|`.
@@ -383,7 +387,7 @@ impl<'t> Action<'_, 't> {
             operands += 1;
             while self.peek() == Token::Field {
                 if token == Token::Value {
-                    return wrong(
+                    return error(
                         self.at(),
                         "a value has no fields",
                         "write a label as `$labels.name`",
@@ -393,8 +397,8 @@ impl<'t> Action<'_, 't> {
             }
             match self.peek() {
                 Token::Space => {}
-                Token::End | Token::Sign(')') => return Ok(()),
-                Token::Sign('|') => {
+                Token::End | Token::Punctuation(')') => return Ok(()),
+                Token::Punctuation('|') => {
                     self.next();
                     return Ok(());
                 }
@@ -424,10 +428,10 @@ impl<'t> Lexer<'t> {
     }
 
     /// The tokens of the action that begins with `{{` before this place, and the position behind it. A comment has none.
-    fn action(mut self, begin: usize) -> Result<(Vec<(usize, Token<'t>)>, usize), Wrong> {
+    fn action(mut self, begin: usize) -> Result<(Vec<(usize, Token<'t>)>, usize), TemplateError> {
         let never = || {
             let help = "write it as in `{{ $labels.instance }}`";
-            wrong(begin, "unclosed action: `}}` is missing", help)
+            error(begin, "unclosed action: `}}` is missing", help)
         };
         let mut rest = self.rest().chars();
         if rest.next() == Some('-') && rest.next().is_some_and(is_space) {
@@ -440,7 +444,7 @@ impl<'t> Lexer<'t> {
             self.at += length + 2;
             return match self.end() {
                 Some(length) => Ok((Vec::new(), self.at + length)),
-                None => wrong(
+                None => error(
                     self.at,
                     "a comment must end right before `}}`",
                     "write `*/}}`",
@@ -453,7 +457,7 @@ impl<'t> Lexer<'t> {
             let at = self.at;
             if let Some(length) = self.end() {
                 if let Some(at) = depth.pop() {
-                    return wrong(at, "this bracket is never closed", "write `)` before `}}`");
+                    return error(at, "this bracket is never closed", "write `)` before `}}`");
                 }
                 tokens.push((at, Token::End));
                 return Ok((tokens, at + length));
@@ -466,9 +470,9 @@ impl<'t> Lexer<'t> {
             }
             let token = self.token(next)?;
             match token {
-                Token::Sign('(') => depth.push(at),
-                Token::Sign(')') if depth.pop().is_none() => {
-                    return wrong(at, "unmatched `)`", "remove it");
+                Token::Punctuation('(') => depth.push(at),
+                Token::Punctuation(')') if depth.pop().is_none() => {
+                    return error(at, "unmatched `)`", "remove it");
                 }
                 _ => {}
             }
@@ -476,27 +480,27 @@ impl<'t> Lexer<'t> {
         }
     }
 
-    fn token(&mut self, next: char) -> Result<Token<'t>, Wrong> {
+    fn token(&mut self, next: char) -> Result<Token<'t>, TemplateError> {
         let rest = self.rest();
         let at = self.at;
         let second = rest.chars().nth(1);
         let (token, length) = match next {
             _ if is_space(next) => (Token::Space, 1),
-            '=' if second != Some('=') => (Token::Sets, 1),
-            ':' if second == Some('=') => (Token::Sets, 2),
-            '|' | '(' | ')' | ',' => (Token::Sign(next), 1),
+            '=' if second != Some('=') => (Token::Assign, 1),
+            ':' if second == Some('=') => (Token::Assign, 2),
+            '|' | '(' | ')' | ',' => (Token::Punctuation(next), 1),
             '"' | '`' => match unquote(rest) {
                 Ok((_, length)) => (Token::Value, length),
                 Err(mistake) => {
                     let help = "close it with the same quote; write `\\\\` for a backslash";
-                    return wrong(at + mistake.at, mistake.why, help);
+                    return error(at + mistake.at, mistake.reason, help);
                 }
             },
             // One letter, as a number.
             '\'' => match unquote(rest) {
                 Ok((value, length)) if value.chars().count() == 1 => (Token::Value, length),
                 _ => {
-                    return wrong(
+                    return error(
                         at,
                         "`'` does not quote a string in a template",
                         "write the string in `\"…\"`",
@@ -535,7 +539,7 @@ impl<'t> Lexer<'t> {
     }
 
     /// The letters and digits from here on, which may be none, and behind which a word can end.
-    fn word(&self, from: usize) -> Result<&'t str, Wrong> {
+    fn word(&self, from: usize) -> Result<&'t str, TemplateError> {
         let rest = &self.rest()[from..];
         let length = rest.find(|c| !is_part(c)).unwrap_or(rest.len());
         let (word, behind) = rest.split_at(length);
@@ -586,12 +590,13 @@ fn number(text: &str) -> Option<usize> {
 }
 
 /// The error for a character that means nothing at its place.
-fn sign(at: usize, sign: char) -> Wrong {
-    let shown = match sign.is_alphanumeric() || sign.is_ascii_graphic() || "“”„‘’｜".contains(sign)
-    {
-        true => format!("`{sign}`"),
-        false => format!("the invisible character U+{:04X}", u32::from(sign)),
-    };
+fn sign(at: usize, sign: char) -> TemplateError {
+    let display =
+        match sign.is_alphanumeric() || sign.is_ascii_graphic() || "“”„‘’｜".contains(sign)
+        {
+            true => format!("`{sign}`"),
+            false => format!("the invisible character U+{:04X}", u32::from(sign)),
+        };
     let (why, help) = match sign {
         '“' | '”' | '„' | '‘' | '’' => {
             ("is not a valid quote in a template", "write `\"`")
@@ -613,16 +618,16 @@ fn sign(at: usize, sign: char) -> Wrong {
             "write it as in `{{ $labels.instance }}`",
         ),
     };
-    Wrong {
+    TemplateError {
         at,
-        why: format!("{shown} {why}"),
+        reason: format!("{display} {why}"),
         help: help.to_owned(),
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::look;
+    use super::check_template;
 
     /// Each text with the place of its mistake. `promtool` says the same of all of them: see `tests/servers/promtool.rs`.
     #[test]
@@ -666,9 +671,9 @@ mod tests {
             ),
             ("{{ with $a := 1 }}{{ end }}{{ $a }}", 30, "no `$a`"),
         ] {
-            let wrong = look(text).expect_err(text);
-            assert_eq!(wrong.at, at, "{text}: {}", wrong.why);
-            assert!(wrong.why.contains(why), "{text}: {}", wrong.why);
+            let error = check_template(text).expect_err(text);
+            assert_eq!(error.at, at, "{text}: {}", error.reason);
+            assert!(error.reason.contains(why), "{text}: {}", error.reason);
         }
     }
 }

@@ -2,22 +2,22 @@
 
 use serde_json::Value;
 
-use super::{WrittenKind, WrittenRules};
+use super::{CustomRuleKind, CustomRules};
 use crate::model::RuleFile;
 
-fn read(text: &str) -> WrittenRules {
-    WrittenRules::read(&RuleFile::new("spec/rules/team.yml", text.to_owned()))
+fn read(text: &str) -> CustomRules {
+    CustomRules::read(&RuleFile::new("spec/rules/team.yml", text.to_owned()))
 }
 
 /// What is wrong, each with its line and column.
-fn wrong(text: &str) -> Vec<String> {
-    let mistakes = read(text).mistakes;
-    let told = mistakes.iter().map(|finding| {
+fn errors(text: &str) -> Vec<String> {
+    let errors = read(text).errors;
+    let findings = errors.iter().map(|finding| {
         let place = finding.place().expect("a place");
         let help = finding.help.as_deref().unwrap_or_default();
         format!("{}:{} {}; {help}", place.line, place.column, finding.title)
     });
-    told.collect()
+    findings.collect()
 }
 
 /// One alert, with these lines after its expression.
@@ -57,10 +57,10 @@ groups:
     rules: []
 "#;
     let rules = read(text);
-    assert_eq!(rules.mistakes, []);
+    assert_eq!(rules.errors, []);
     assert_eq!(rules.stem, "team");
-    let kinds: Vec<WrittenKind> = rules.rules().map(|(_, rule)| rule.kind).collect();
-    assert_eq!(kinds, [WrittenKind::Recording, WrittenKind::Alert]);
+    let kinds: Vec<CustomRuleKind> = rules.rules().map(|(_, rule)| rule.kind).collect();
+    assert_eq!(kinds, [CustomRuleKind::Recording, CustomRuleKind::Alert]);
     insta::assert_snapshot!("printed", rules.printed().to_yaml());
 }
 
@@ -87,7 +87,7 @@ fn texts_are_printed_as_they_were_read() {
             &format!("annotations: {{summary: {quoted}}}"),
         ]);
         let rules = read(&text);
-        assert_eq!(rules.mistakes, [], "{hostile:?}");
+        assert_eq!(rules.errors, [], "{hostile:?}");
         let printed: Value = serde_yaml::from_str(&rules.printed().to_yaml()).unwrap();
         for place in ["/labels/severity", "/annotations/summary"] {
             let arrived = printed.pointer(&format!("/groups/0/rules/0{place}"));
@@ -118,7 +118,7 @@ fn an_expression_knows_where_its_words_stand() {
 #[test]
 fn what_is_wrong_is_told_at_its_place_and_all_at_once() {
     assert_eq!(
-        wrong(&alert(&["fro: 5m", "for: 5", "labels: [a]"])),
+        errors(&alert(&["fro: 5m", "for: 5", "labels: [a]"])),
         [
             "6:5 unknown key `fro` in an alert; did you mean `for`?",
             "7:10 `for` is not a duration; write `for: 5m`",
@@ -126,26 +126,26 @@ fn what_is_wrong_is_told_at_its_place_and_all_at_once() {
         ]
     );
     assert_eq!(
-        wrong(&alert(&["labels: {a-b: c, __name__: d, e: [f], g:}"])),
+        errors(&alert(&["labels: {a-b: c, __name__: d, e: [f], g:}"])),
         [
             "6:22 a label cannot be called `__name__`; write another one, such as `severity`",
             "6:38 `e` is not a string; write a string, in quotes if it contains YAML special characters",
         ]
     );
     assert_eq!(
-        wrong(&alert(&["annotations: {a: \"{{ $value }} {{ $labels\"}"])),
+        errors(&alert(&["annotations: {a: \"{{ $value }} {{ $labels\"}"])),
         [
             "6:36 `a` is not a valid template: unclosed action: `}}` is missing; write it as in `{{ $labels.instance }}`"
         ]
     );
     assert_eq!(
-        wrong(&alert(&[
+        errors(&alert(&[
             "annotations: {a: \"\u{F0001}own-name\u{F0002}\"}"
         ])),
         ["6:22 `a` contains \\u{f0001}; remove that unprintable character"]
     );
     assert_eq!(
-        wrong(
+        errors(
             "groups:\n- name: a\n  interval: 0s\n  limit: many\n  rules:\n  - record: a{b}\n    expr: up\n    for: 5m\n"
         ),
         [
@@ -155,7 +155,7 @@ fn what_is_wrong_is_told_at_its_place_and_all_at_once() {
         ]
     );
     assert_eq!(
-        wrong(
+        errors(
             "groups:\n- name: a\n  rules:\n  - alrt: A\n    expr: up\n  - alert: A\n    record: b\n  - alert: A\n  - up\n"
         ),
         [
@@ -167,7 +167,7 @@ fn what_is_wrong_is_told_at_its_place_and_all_at_once() {
         ]
     );
     assert_eq!(
-        wrong("groups:\n- name: a\n  rules: []\n- name: a\n  rules: {}\n- name: \"\"\n  rules:\n"),
+        errors("groups:\n- name: a\n  rules: []\n- name: a\n  rules: {}\n- name: \"\"\n  rules:\n"),
         [
             "5:10 `rules` must be a list; begin each of its items with `- `",
             "4:3 two groups are named `a`; merge them, or rename one",
@@ -175,21 +175,21 @@ fn what_is_wrong_is_told_at_its_place_and_all_at_once() {
         ]
     );
     assert_eq!(
-        wrong("group: []"),
+        errors("group: []"),
         ["1:1 unknown key `group` in a rule file; did you mean `groups`?"]
     );
     assert_eq!(
-        wrong("groups: []\n---\ngroups: []\n"),
+        errors("groups: []\n---\ngroups: []\n"),
         [
             "2:1 the rules after this `---` would never be evaluated; remove this line and the second `groups:`"
         ]
     );
     assert_eq!(
-        wrong("[]"),
+        errors("[]"),
         ["1:1 a rule file must be a mapping; write `groups: …`"]
     );
     assert!(
-        wrong("groups: [\n")[0].starts_with("1:9 spec/rules/team.yml is not valid YAML: unclosed")
+        errors("groups: [\n")[0].starts_with("1:9 spec/rules/team.yml is not valid YAML: unclosed")
     );
 }
 
@@ -208,7 +208,7 @@ fn what_the_server_takes_is_taken() {
         &alert(&[]).replace('\n', "\r\n"),
         &format!("\u{feff}{}", alert(&[])),
     ] {
-        assert_eq!(read(right).mistakes, [], "{right}");
+        assert_eq!(read(right).errors, [], "{right}");
     }
 }
 
@@ -216,7 +216,7 @@ fn what_the_server_takes_is_taken() {
 fn what_an_alias_stands_for_is_written_out_and_told_once() {
     let text =
         alert(&["labels: &a {b: c, __name__: f}"]) + "  - {alert: B, expr: up, labels: *a}\n";
-    assert_eq!(wrong(&text).len(), 1);
+    assert_eq!(errors(&text).len(), 1);
     let printed = read(&text.replace("__name__", "d")).printed().to_yaml();
     assert_eq!(printed.matches("d: f").count(), 2, "{printed}");
 }
@@ -229,7 +229,7 @@ fn an_empty_label_is_written_as_one() {
 
 #[test]
 fn a_file_is_called_so_that_its_copy_can_be() {
-    let named = |path: &'static str| WrittenRules::read(&RuleFile::new(path, "groups: []\n"));
+    let named = |path: &'static str| CustomRules::read(&RuleFile::new(path, "groups: []\n"));
     for (path, stem) in [
         ("spec/rules/team.yml", "team"),
         ("spec/rules/alert_rules.yml", "alert_rules"),
@@ -239,15 +239,15 @@ fn a_file_is_called_so_that_its_copy_can_be() {
         ("spec/rules/shop/alerts.yml", "shop.alerts"),
     ] {
         let rules = named(path);
-        assert_eq!((&*rules.stem, rules.mistakes.len()), (stem, 0), "{path}");
+        assert_eq!((&*rules.stem, rules.errors.len()), (stem, 0), "{path}");
     }
     let passed_over = named("spec/rules/team.yml.bak");
     assert_eq!(passed_over.stem, "");
     assert_eq!(
-        passed_over.mistakes[0].title,
+        passed_over.errors[0].title,
         "spec/rules/team.yml.bak is ignored"
     );
-    let mistakes = named("spec/rules/Our Rules.yml").mistakes;
-    assert!(mistakes[0].title.contains("`Our Rules`"), "{mistakes:?}");
-    assert_eq!(mistakes.len(), 1);
+    let errors = named("spec/rules/Our Rules.yml").errors;
+    assert!(errors[0].title.contains("`Our Rules`"), "{errors:?}");
+    assert_eq!(errors.len(), 1);
 }

@@ -18,7 +18,7 @@ pub(in crate::product::backups) fn add(
 ) -> RuleGroup {
     let copies = backups.runs(backups.schedule_or_default().value);
     let tests = backups.runs(backups.restore_tests_or_default().value);
-    let failing = when(
+    let failing = threshold_alert(
         "OffsiteFailing",
         "offsite_backup_failing",
         "> 0",
@@ -28,20 +28,20 @@ pub(in crate::product::backups) fn add(
         "the off-site bucket refuses the copy, or does not answer",
         FAILS,
     );
-    let unprotected = when("OffsiteUnprotected", "offsite_backup_protected", "== 0", ["0x60", "1x60"]).says(
+    let unprotected = threshold_alert("OffsiteUnprotected", "offsite_backup_protected", "== 0", ["0x60", "1x60"]).says(
         "the protection of the off-site bucket is not proven",
         "Whoever breaks into the hosts may be able to destroy the off-site copy too. Follow \"The off-site bucket is not protected\" in the runbook.",
     );
-    let behind = late("OffsiteLate", "current", None, copies.longest, 15).says(
+    let behind = overdue_alert("OffsiteLate", "current", None, copies.timeout, 15).says(
         "the newest backups have not reached the off-site bucket",
         FAILS,
     );
-    let unproven = late("OffsiteRestoreTestOverdue", "proven_restore", Some(store), tests.late, 60).says(
+    let unproven = overdue_alert("OffsiteRestoreTestOverdue", "proven_restore", Some(store), tests.overdue_after, 60).says(
         "the last off-site restore test of {{ $labels.store }} failed or did not start",
         "Nobody knows whether the off-site copy can be restored. Follow \"The off-site copy is failing or late\" in the runbook.",
     );
     let wal = has_wal.then(|| {
-        late("OffsiteWalLate", "wal", None, WAL_DELAY, 10)
+        overdue_alert("OffsiteWalLate", "wal", None, WAL_DELAY, 10)
             .says("WAL does not reach the off-site bucket in time", FAILS)
     });
     let rules = rules.procedures(&[
@@ -55,7 +55,12 @@ pub(in crate::product::backups) fn add(
     alerts.chain(wal).fold(rules, RuleGroup::alert)
 }
 
-fn when(name: &'static str, metric: &str, condition: &str, [bad, good]: [&str; 2]) -> Alert {
+fn threshold_alert(
+    name: &'static str,
+    metric: &str,
+    condition: &str,
+    [bad, good]: [&str; 2],
+) -> Alert {
     let (series, expression) = (one(metric, None), format!("{metric}{{$job}} {condition}"));
     Alert::new(name, Severity::Warning, Duration::minutes(10), expression)
         .fires(&[(&series, bad)], &LABELS)
@@ -63,7 +68,7 @@ fn when(name: &'static str, metric: &str, condition: &str, [bad, good]: [&str; 2
 }
 
 /// Fires once a timestamp has been older than `limit` for these minutes.
-fn late(
+fn overdue_alert(
     name: &'static str,
     what: &str,
     store: Option<&Name>,

@@ -6,7 +6,7 @@ use crate::component::{Check, Cluster, Rule, View, ticked};
 use crate::literal::Duration;
 use crate::model::Setting;
 use crate::product::backups::{Backups, Bucket};
-use crate::product::common::address::Inside;
+use crate::product::common::address::InternalDestination;
 use crate::report::{Diagnostic, Origin, Report};
 
 const ADD: &str = r#"add `.offsite(Bucket::new("https://s3.example.com", "lurus-offsite"))`"#;
@@ -38,7 +38,7 @@ A bucket holds one off-site copy, and only the target `hosts` makes one. Lifecyc
     check: Check::Described(options),
 };
 
-pub(in crate::product::backups) const OWN_BUCKET: Rule = Rule {
+pub(in crate::product::backups) const UNIQUE_BUCKET: Rule = Rule {
     code: "L1312",
     ensures: "Ensure no two clusters keep their off-site copies in one bucket.",
     explain: r"An off-site copy has the same folders in its bucket, whatever the name of its cluster. So only the first cluster that writes
@@ -47,7 +47,7 @@ there would have a copy, and the key of the other one could delete it.
 Create a bucket for each cluster. If one function describes several clusters, pass the bucket to it. With `.s3(…)`, clusters can share a
 bucket, because each has a folder with its name there.",
     source: "the layout of the off-site bucket",
-    check: Check::Beside(own_bucket),
+    check: Check::Beside(check_unique_bucket),
 };
 
 fn offsite_buckets(cluster: &Cluster) -> impl Iterator<Item = &Setting<Bucket>> {
@@ -57,24 +57,25 @@ fn offsite_buckets(cluster: &Cluster) -> impl Iterator<Item = &Setting<Bucket>> 
     })
 }
 
-fn own_bucket(cluster: &Cluster, before: &[Cluster], report: &mut Report) {
-    for own in offsite_buckets(cluster) {
+fn check_unique_bucket(cluster: &Cluster, before: &[Cluster], report: &mut Report) {
+    for bucket in offsite_buckets(cluster) {
         for other in before {
-            let Some(theirs) = offsite_buckets(other).find(|it| it.value.is_same(&own.value))
+            let Some(other_bucket) =
+                offsite_buckets(other).find(|it| it.value.is_same(&bucket.value))
             else {
                 continue;
             };
             let (first, second) = (&other.name.value, &cluster.name.value);
             report.push(
-                OWN_BUCKET
+                UNIQUE_BUCKET
                     .error(format!(
                         "`{first}` and `{second}` share their off-site bucket"
                     ))
                     .primary(
-                        own.origin.clone(),
+                        bucket.origin.clone(),
                         format!("`{second}` writes its copy here"),
                     )
-                    .secondary(theirs.origin.clone(), format!("so does `{first}`"))
+                    .secondary(other_bucket.origin.clone(), format!("so does `{first}`"))
                     .help(format!(
                         "create another bucket for `{second}`, and name it here"
                     )),
@@ -120,14 +121,14 @@ fn break_in(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn inside<'v>(view: &View<'v>, bucket: &Bucket) -> Option<Inside<'v>> {
-    Inside::of(view, bucket.host()?)
+fn inside<'v>(view: &View<'v>, bucket: &Bucket) -> Option<InternalDestination<'v>> {
+    InternalDestination::of(view, bucket.host()?)
 }
 
 /// An off-site copy whose address shows that the backup host can destroy it.
 fn unprotected(view: &View<'_>, backups: &Backups) -> Option<Diagnostic> {
     let (bucket, host) = (backups.offsite.as_ref()?, backups.host()?);
-    let why = if inside(view, &bucket.value) == Some(Inside::Host(host)) {
+    let why = if inside(view, &bucket.value) == Some(InternalDestination::Host(host)) {
         format!("this is an address of {host}, which also has the backups")
     } else if bucket.value.host()?.ends_with(".r2.cloudflarestorage.com") {
         "Cloudflare R2 keeps no old versions of objects".to_owned()
@@ -147,11 +148,15 @@ fn unprotected(view: &View<'_>, backups: &Backups) -> Option<Diagnostic> {
 }
 
 /// Warns of buckets that are lost together with the data.
-pub(in crate::product) fn own_addresses(view: &View<'_>, rule: &Rule, report: &mut Report) {
+pub(in crate::product) fn check_external_addresses(
+    view: &View<'_>,
+    rule: &Rule,
+    report: &mut Report,
+) {
     for (backups, _) in view.all::<Backups>() {
         let name = &backups.meta.name.value;
         if let Some(bucket) = &backups.s3
-            && let Some(place) = inside(view, &bucket.value).filter(Inside::is_cluster)
+            && let Some(place) = inside(view, &bucket.value).filter(InternalDestination::is_cluster)
         {
             report.push(
                 rule.warning(format!("the bucket of `{name}` is lost with the cluster"))
@@ -176,7 +181,7 @@ pub(in crate::product) fn own_addresses(view: &View<'_>, rule: &Rule, report: &m
 
 fn options(view: &View<'_>, report: &mut Report) {
     const DAY: Duration = Duration::secs(24 * 60 * 60);
-    const MOST_MONTHS: u32 = 120;
+    const MAX_MONTHS: u32 = 120;
     let mut refuse = |title: String, place: &Origin, why: &str, help: &str| {
         let finding = OPTIONS.error(title).primary(place.clone(), why.to_owned());
         report.push(finding.help(help.to_owned()));
@@ -216,7 +221,7 @@ fn options(view: &View<'_>, report: &mut Report) {
                 r#"write `.offsite_keep("30d")`"#,
             );
         }
-        if let Some(months) = months.filter(|set| set.value > MOST_MONTHS) {
+        if let Some(months) = months.filter(|set| set.value > MAX_MONTHS) {
             refuse(
                 format!("`{name}` keeps monthly copies for more than ten years"),
                 &months.origin,

@@ -2,7 +2,7 @@ use crate::component::Cluster;
 use crate::fixture::{codes, in_pods, plan};
 use crate::model::{Described as _, OptionCost, Recovery};
 use crate::plan::{RotationStep, Workload};
-use crate::product::backups::tests::{WITH, whole};
+use crate::product::backups::tests::{WITH, full_cluster};
 use crate::product::backups::{Backups, Bucket};
 use crate::product::postgres::Patroni;
 use crate::settings::Record;
@@ -12,7 +12,7 @@ fn bucket() -> Bucket {
 }
 
 fn with_copy(change: impl FnOnce(Backups) -> Backups) -> Cluster {
-    whole(WITH, |backups| change(backups.offsite(bucket())))
+    full_cluster(WITH, |backups| change(backups.offsite(bucket())))
 }
 
 fn has(cluster: &Cluster, code: &str) -> bool {
@@ -23,11 +23,12 @@ fn has(cluster: &Cluster, code: &str) -> bool {
 fn only_one_container_in_production_has_the_key() {
     let readers = |target| {
         let mut workloads = plan(&with_copy(|backups| backups), target).workloads;
-        workloads.retain(|own| {
-            own.secrets()
+        workloads.retain(|workload| {
+            workload
+                .secrets()
                 .any(|(name, _)| name.as_str().contains("offsite"))
         });
-        Vec::from_iter(workloads.iter().map(|own| own.name.to_string()))
+        Vec::from_iter(workloads.iter().map(|workload| workload.name.to_string()))
     };
     assert_eq!(readers("hosts"), ["backups-offsite"]);
     assert!(readers("local").is_empty());
@@ -37,17 +38,17 @@ fn only_one_container_in_production_has_the_key() {
 fn adding_it_leaves_postgresql_alone() {
     let servers = |cluster: Cluster| {
         let mut workloads = plan(&cluster, "hosts").workloads.into_iter();
-        let found: Option<Workload> = workloads.find(|own| own.name.as_str() == "pg");
+        let found: Option<Workload> = workloads.find(|workload| workload.name.as_str() == "pg");
         format!("{:?}", found.expect("PostgreSQL"))
     };
-    let before = servers(whole(WITH, |backups| backups.s3(bucket())));
+    let before = servers(full_cluster(WITH, |backups| backups.s3(bucket())));
     assert_eq!(
         servers(with_copy(|backups| backups
             .formerly_s3(bucket())
             .survives_break_in())),
         before
     );
-    assert_eq!(servers(whole(WITH, |backups| backups)), before);
+    assert_eq!(servers(full_cluster(WITH, |backups| backups)), before);
 }
 
 #[test]
@@ -68,13 +69,13 @@ fn a_break_in_adds_the_upload_and_the_download_to_the_claims() {
         [true, true, false]
     );
     assert_eq!(refused(strict().recovers(claim("3m", "10m"))), [false; 3]);
-    let in_bucket = whole(WITH, |backups| backups.s3(bucket()).survives_break_in());
+    let in_bucket = full_cluster(WITH, |backups| backups.s3(bucket()).survives_break_in());
     assert!(has(&in_bucket, "L1310"));
 }
 
 #[test]
 fn leaving_a_bucket_endangers_its_backups_unless_they_are_imported() {
-    let before = Record::of(&whole(WITH, |backups| backups.s3(bucket())));
+    let before = Record::of(&full_cluster(WITH, |backups| backups.s3(bucket())));
     let is_danger = |after: Cluster| {
         let changes = before.changes(&Record::of(&after));
         assert!(
@@ -85,7 +86,7 @@ fn leaving_a_bucket_endangers_its_backups_unless_they_are_imported() {
         let workloads = plan(&after, "hosts").workloads;
         workloads
             .iter()
-            .flat_map(|own| &own.key_costs)
+            .flat_map(|workload| &workload.key_costs)
             .any(|cost| cost.key == "s3")
     };
     assert!(is_danger(with_copy(|backups| backups)));
@@ -103,9 +104,9 @@ fn pods_are_refused() {
 fn the_old_passphrase_is_kept_before_anything_else_changes() {
     let plan = plan(&with_copy(|backups| backups), "hosts");
     let mut rotations = plan.rotations.values();
-    let rotation = rotations.find(|own| own.secret.as_str() == "backups-pass");
-    let first = &rotation.expect("a rotation").turns[0];
-    assert!(matches!(first, RotationStep::Tell { command, .. } if command[2] == "keep-passphrase"));
+    let rotation = rotations.find(|candidate| candidate.secret.as_str() == "backups-pass");
+    let first = &rotation.expect("a rotation").steps[0];
+    assert!(matches!(first, RotationStep::Exec { command, .. } if command[2] == "keep-passphrase"));
 }
 
 #[test]
@@ -125,7 +126,10 @@ fn each_provider_gets_only_its_own_steps() {
         ("fsn1.your-objectstorage.com", [true, false, false, true]),
     ] {
         let bucket = Bucket::new(format!("https://{host}").as_str(), "offsite");
-        let plan = plan(&whole(WITH, |backups| backups.offsite(bucket)), "hosts");
+        let plan = plan(
+            &full_cluster(WITH, |backups| backups.offsite(bucket)),
+            "hosts",
+        );
         let text = format!("{:?} {:?}", plan.workloads, plan.operations);
         assert_eq!(marks.map(|mark| text.contains(mark)), expected, "{host}");
     }

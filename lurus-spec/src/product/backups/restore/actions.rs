@@ -4,7 +4,7 @@ use std::fmt::Display;
 
 use crate::localization::Words;
 use crate::plan::Instruction;
-use crate::plan::runbook_line::{act, lines_of_words};
+use crate::plan::runbook_line::{act, tokenize};
 use crate::product::backups::lower::PROGRAM_OF_TASKS;
 
 /// The words of an act. `<name>` stands for a parameter of the command.
@@ -31,13 +31,13 @@ pub(super) const RESTORE_IF_CURRENT: Program = &[
 pub(super) const TIME: &str = "'DATE TIME+00'";
 
 /// A step of the runbook.
-pub(super) fn manual(says: Words, lines: impl IntoIterator<Item = Line>) -> Instruction {
+pub(super) fn manual(description: Words, lines: impl IntoIterator<Item = Line>) -> Instruction {
     let acts = lines
         .into_iter()
         .map(|line| act(line).expect("a valid act"));
     Instruction {
-        acts: acts.collect(),
-        ..Instruction::say(says)
+        actions: acts.collect(),
+        ..Instruction::text_only(description)
     }
 }
 
@@ -52,10 +52,10 @@ pub(super) fn instead(member: impl Display, program: &[&str], arguments: impl As
 }
 
 fn line(verb: &str, member: impl Display, program: &[&str], arguments: &str) -> Line {
-    let mut words = vec![verb.to_owned(), member.to_string()];
-    words.extend(program.iter().map(ToString::to_string));
-    words.extend(lines_of_words(arguments).concat());
-    words
+    let mut args = vec![verb.to_owned(), member.to_string()];
+    args.extend(program.iter().map(ToString::to_string));
+    args.extend(tokenize(arguments).concat());
+    args
 }
 
 /// Defines a function for each act that takes only a member.

@@ -5,7 +5,7 @@ use super::{Restore, list_times, text};
 use crate::localization::Words;
 use crate::plan::Instruction;
 use crate::plan::automation::Effect::{Change, Check, Destroy, Scratch, Stream};
-use crate::plan::automation::{AutomatedStep, Pick};
+use crate::plan::automation::{AutomatedStep, MemberSelector};
 use crate::product::backups::layout::{Group, Layout, StoreLayout};
 
 const DROPPED: Program = &["sh", "/etc/pgbackrest/dropped.sh"];
@@ -18,26 +18,26 @@ pub(super) fn restores(
     store: &StoreLayout<'_>,
     group: &Group<'_>,
 ) -> [Restore; 4] {
-    let parts = Parts {
+    let parts = PartialRestores {
         layout,
         store,
         group,
     };
     [
         parts.past(),
-        parts.rows_wrong(),
+        parts.restore_rows(),
         parts.table_dropped(),
-        parts.database_wrong(),
+        parts.restore_database(),
     ]
 }
 
-struct Parts<'a> {
+struct PartialRestores<'a> {
     layout: &'a Layout<'a>,
     store: &'a StoreLayout<'a>,
     group: &'a Group<'a>,
 }
 
-impl Parts<'_> {
+impl PartialRestores<'_> {
     fn past(&self) -> Restore {
         let (store, name) = (self.store, self.store.name);
         let explains = text::past(self.layout.folder, name);
@@ -65,18 +65,19 @@ impl Parts<'_> {
 
         restore.command("restore", name, "past:flag discard:flag");
         let members = self.group.members.iter();
-        let lines = members.map(|member| run(Pick::Running.of(member), RESTORE, "discard"));
+        let lines =
+            members.map(|member| run(MemberSelector::Running.of(member), RESTORE, "discard"));
         let discard = store.step("discard-past", Scratch, "delete the recovered server");
         restore.automated([discard.with(lines)]);
 
         let query = "enter psql -d DATABASE -c QUERY";
-        restore.by_hand(self.manual(text::recover_past(), RESTORE, format!("recover {TIME}")));
-        restore.by_hand(self.manual(text::query_past(), RESTORE, query));
-        restore.by_hand(self.manual(text::discard_past(), RESTORE, "discard"));
+        restore.manual_step(self.manual(text::recover_past(), RESTORE, format!("recover {TIME}")));
+        restore.manual_step(self.manual(text::query_past(), RESTORE, query));
+        restore.manual_step(self.manual(text::discard_past(), RESTORE, "discard"));
         restore
     }
 
-    fn rows_wrong(&self) -> Restore {
+    fn restore_rows(&self) -> Restore {
         const REST: &str = "database:text? state:found bytes:found";
         let (store, name) = (self.store, self.store.name);
         let mut restore = Restore::new(
@@ -111,7 +112,7 @@ impl Parts<'_> {
                 "swap" => [store.stop_clients(), Some(apply), store.start_clients()],
                 _ => [None, Some(apply), None],
             };
-            restore.automated([fits, self.check_room()]);
+            restore.automated([fits, self.check_free_space()]);
             restore.automated(with_clients(apply.clone()).into_iter().flatten());
 
             restore.command(
@@ -121,7 +122,7 @@ impl Parts<'_> {
             );
             restore.automated(self.load_rows(flag));
             let apply = AutomatedStep {
-                question: (flag == "merge").then_some("merge these rows?"),
+                prompt: (flag == "merge").then_some("merge these rows?"),
                 ..apply
             };
             restore.automated(with_clients(apply).into_iter().flatten());
@@ -133,14 +134,14 @@ impl Parts<'_> {
 
         self.find_primary(&mut restore);
         let load = format!("table DATABASE TABLE {TIME}");
-        restore.by_hand(self.manual(text::restore_rows(), RESTORE, load));
-        restore.by_hand(self.manual(text::merge_rows(), RESTORE, "merge-table DATABASE TABLE"));
-        restore.by_hand(self.manual(
+        restore.manual_step(self.manual(text::restore_rows(), RESTORE, load));
+        restore.manual_step(self.manual(text::merge_rows(), RESTORE, "merge-table DATABASE TABLE"));
+        restore.manual_step(self.manual(
             text::check_swap(),
             RESTORE,
             "check-swap-table DATABASE TABLE",
         ));
-        self.swap_by_hand(
+        self.manual_swap(
             &mut restore,
             self.manual(text::swap_rows(), RESTORE, "swap-table DATABASE TABLE"),
         );
@@ -157,15 +158,15 @@ impl Parts<'_> {
         );
         self.find_primary(&mut restore);
         let list = self.manual(text::list_drops(), DROPPED, "1");
-        restore.by_hand(list.expect("…  0/…  DATABASE  … files dropped\n…"));
-        restore.by_hand(Instruction::say(text::table_still_exists(name)));
+        restore.manual_step(list.expect("…  0/…  DATABASE  … files dropped\n…"));
+        restore.manual_step(Instruction::text_only(text::table_still_exists(name)));
         let load = self.manual(text::restore_table(), ONE_TABLE, "DATABASE TABLE MOMENT");
-        restore.by_hand(load.expect("copied …\n…\nTABLE is back with … rows."));
-        restore.by_hand(Instruction::say(text::complete_table()));
+        restore.manual_step(load.expect("copied …\n…\nTABLE is back with … rows."));
+        restore.manual_step(Instruction::text_only(text::complete_table()));
         restore
     }
 
-    fn database_wrong(&self) -> Restore {
+    fn restore_database(&self) -> Restore {
         let (store, name) = (self.store, self.store.name);
         let mut restore = Restore::new(
             format!("database-wrong-{name}"),
@@ -205,36 +206,36 @@ impl Parts<'_> {
         restore.automated([discard.with([self.in_primary("discard-database <database>")])]);
 
         self.find_primary(&mut restore);
-        restore.by_hand(list_times(self.layout, &[store]));
+        restore.manual_step(list_times(self.layout, &[store]));
         let load = self.manual(
             text::restore_database(),
             ONE_DATABASE,
             format!("DATABASE {TIME}"),
         );
-        restore.by_hand(
+        restore.manual_step(
             load.expect("copied …\n…\nDATABASE is back under the name DATABASE_restored."),
         );
-        restore.by_hand(Instruction::say(text::inspect_database()));
+        restore.manual_step(Instruction::text_only(text::inspect_database()));
         let swap = self.manual(text::swap_database(), ONE_DATABASE, "DATABASE --use");
-        self.swap_by_hand(
+        self.manual_swap(
             &mut restore,
             swap.expect(
                 "Clients get the restored DATABASE from now on. \
              DATABASE_before has what they had, and lets nobody in.",
             ),
         );
-        restore.by_hand(Instruction::say(text::after_database()));
+        restore.manual_step(Instruction::text_only(text::after_database()));
         restore
     }
 
-    fn swap_by_hand(&self, restore: &mut Restore, swap: Instruction) {
+    fn manual_swap(&self, restore: &mut Restore, swap: Instruction) {
         let (store, name) = (self.store, self.store.name);
         if let Some(step) = store.stop_clients() {
-            restore.by_hand(manual(text::stop_clients(name), step.lines));
+            restore.manual_step(manual(text::stop_clients(name), step.lines));
         }
-        restore.by_hand(swap);
+        restore.manual_step(swap);
         if let Some(step) = store.start_clients() {
-            restore.by_hand(manual(text::start_clients(name), step.lines));
+            restore.manual_step(manual(text::start_clients(name), step.lines));
         }
     }
 
@@ -244,7 +245,7 @@ impl Parts<'_> {
         [
             self.check_past(format!("check-table {arguments}")),
             self.recover(format!("weigh-table {arguments}")),
-            self.check_room(),
+            self.check_free_space(),
             self.store
                 .step("load-rows", Change, "restore the rows beside the live ones")
                 .attached()
@@ -257,7 +258,7 @@ impl Parts<'_> {
         [
             self.check_past(format!("check-database <database> <to> {then}")),
             self.recover("weigh-database <database> <to>"),
-            self.check_room(),
+            self.check_free_space(),
             self.store
                 .step("load-database", Change, title)
                 .attached()
@@ -268,7 +269,7 @@ impl Parts<'_> {
     fn check_past(&self, arguments: impl AsRef<str>) -> AutomatedStep {
         let title = "the backups reach the target, and a member has the disk space";
         let line = run(
-            Pick::Past.of(self.group.first),
+            MemberSelector::RecoveryServer.of(self.group.first),
             RESTORE_IF_CURRENT,
             arguments,
         );
@@ -282,10 +283,10 @@ impl Parts<'_> {
             .with([self.in_past(arguments)])
     }
 
-    fn check_room(&self) -> AutomatedStep {
+    fn check_free_space(&self) -> AutomatedStep {
         let lines = self.group.members.iter().map(|member| {
             let arguments = format!("check-room {member} <bytes>");
-            run(Pick::Running.of(member), RESTORE, arguments)
+            run(MemberSelector::Running.of(member), RESTORE, arguments)
         });
         self.store
             .step("has-room", Check, "each member has the disk space")
@@ -294,19 +295,36 @@ impl Parts<'_> {
 
     fn find_primary(&self, restore: &mut Restore) {
         if self.group.elects && self.group.members.len() > 1 {
-            restore.by_hand(self.manual(text::find_primary(self.group.first), PATRONICTL, "list"));
+            restore.manual_step(self.manual(
+                text::find_primary(self.group.first),
+                PATRONICTL,
+                "list",
+            ));
         }
     }
 
     fn in_past(&self, arguments: impl AsRef<str>) -> Line {
-        run(Pick::Past.of(self.group.first), RESTORE, arguments)
+        run(
+            MemberSelector::RecoveryServer.of(self.group.first),
+            RESTORE,
+            arguments,
+        )
     }
 
     fn in_primary(&self, arguments: impl AsRef<str>) -> Line {
-        run(Pick::Primary.of(self.group.first), RESTORE, arguments)
+        run(
+            MemberSelector::Primary.of(self.group.first),
+            RESTORE,
+            arguments,
+        )
     }
 
-    fn manual(&self, says: Words, program: Program, arguments: impl AsRef<str>) -> Instruction {
-        manual(says, [run(self.group.first, program, arguments)])
+    fn manual(
+        &self,
+        description: Words,
+        program: Program,
+        arguments: impl AsRef<str>,
+    ) -> Instruction {
+        manual(description, [run(self.group.first, program, arguments)])
     }
 }

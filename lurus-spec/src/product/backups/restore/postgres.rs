@@ -7,7 +7,7 @@ use super::actions::{
 use super::{Restore, list_times, text};
 use crate::plan::Instruction;
 use crate::plan::automation::Effect::{Change, Check, Destroy, Scratch, Wait};
-use crate::plan::automation::{AutomatedStep, Pick};
+use crate::plan::automation::{AutomatedStep, MemberSelector};
 use crate::product::backups::layout::{Group, Layout, StoreLayout};
 
 const OVERWRITE: Program = &["sh", "/etc/pgbackrest/restore.sh"];
@@ -52,7 +52,7 @@ const ACCEPT_STANZA: Program = &[
 const REMOVE_STATE: &str =
     "(echo SCOPE; echo Yes I am aware) | patronictl -c /etc/patroni/patroni.yml remove SCOPE";
 
-pub(super) fn all_wrong(layout: &Layout<'_>, store: &StoreLayout<'_>) -> Restore {
+pub(super) fn full_restore(layout: &Layout<'_>, store: &StoreLayout<'_>) -> Restore {
     let name = store.name;
     let (scope, point, checks) = match store.is_sharded() {
         true => (text::pitr_of_groups(), "point:found", check_groups(store)),
@@ -75,24 +75,24 @@ pub(super) fn all_wrong(layout: &Layout<'_>, store: &StoreLayout<'_>) -> Restore
     );
     restore.automated(checks);
     restore.automated(prepare(store));
-    restore.by_hand(list_times(layout, &[store]));
+    restore.manual_step(list_times(layout, &[store]));
     if let Some(step) = store.stop_clients() {
         restore.step(text::stop_clients(name), step);
     }
     stop_store(&mut restore, store);
 
     let title = if store.is_sharded() {
-        restore_groups_by_hand(&mut restore, store);
+        manual_group_restore(&mut restore, store);
         format!("overwrite the data of all groups of {name} from the backups")
     } else {
         let line = instead(store.groups[0].first, OVERWRITE, TIME);
-        restore.by_hand(manual(text::restore_member(), [line]).expect(OVERWRITTEN));
+        restore.manual_step(manual(text::restore_member(), [line]).expect(OVERWRITTEN));
         format!("overwrite the data of {name} from the backups")
     };
     restore.automated([overwrite(store, title, &["env", "PREPARED=<prepared>"])]);
     restore.step(text::start_member(), start_restored(store, Vec::new()));
     promote(&mut restore, layout, store);
-    restore.by_hand(Instruction::say(text::inspect_data()));
+    restore.manual_step(Instruction::text_only(text::inspect_data()));
 
     if store.replicas().next().is_some() {
         let lines = store
@@ -120,7 +120,7 @@ pub(super) fn all_wrong(layout: &Layout<'_>, store: &StoreLayout<'_>) -> Restore
 pub(super) fn on_empty_hosts(restore: &mut Restore, layout: &Layout<'_>, store: &StoreLayout<'_>) {
     let name = store.name;
     let title = if store.is_sharded() {
-        restore_groups_by_hand(restore, store);
+        manual_group_restore(restore, store);
         let choose = store.step(
             "choose-point",
             Check,
@@ -130,7 +130,7 @@ pub(super) fn on_empty_hosts(restore: &mut Restore, layout: &Layout<'_>, store: 
         format!("restore all groups of {name} from the backups and the WAL")
     } else {
         let line = instead(store.groups[0].first, OVERWRITE, "");
-        restore.by_hand(manual(text::restore_to_end(name), [line]).expect(OVERWRITTEN));
+        restore.manual_step(manual(text::restore_to_end(name), [line]).expect(OVERWRITTEN));
         format!("restore {name} from the backups and the WAL")
     };
     restore.automated([overwrite(store, title, &[])]);
@@ -148,10 +148,10 @@ pub(super) fn on_empty_hosts(restore: &mut Restore, layout: &Layout<'_>, store: 
         );
     }
     restore.automated([store.wait_until_healthy()]);
-    if !store.in_front.is_empty() {
-        restore.by_hand(manual(
+    if !store.proxies.is_empty() {
+        restore.manual_step(manual(
             text::start_proxies(),
-            store.in_front.iter().map(start),
+            store.proxies.iter().map(start),
         ));
     }
 }
@@ -175,8 +175,12 @@ fn check_only_group(layout: &Layout<'_>, store: &StoreLayout<'_>) -> [AutomatedS
             .step("has-backup", Check, "the backups can be opened")
             .with([run(layout.repository, BACKUPS, open)]),
         store.step("reaches-target", Check, title).with([
-            run(Pick::Any.of(first), RESTORE_IF_CURRENT, "check-all <to>"),
-            run(Pick::At.of(first), RESTORE, "check-disk <to>"),
+            run(
+                MemberSelector::Any.of(first),
+                RESTORE_IF_CURRENT,
+                "check-all <to>",
+            ),
+            run(MemberSelector::At.of(first), RESTORE, "check-disk <to>"),
         ]),
     ]
 }
@@ -184,20 +188,28 @@ fn check_only_group(layout: &Layout<'_>, store: &StoreLayout<'_>) -> [AutomatedS
 fn check_groups(store: &StoreLayout<'_>) -> [AutomatedStep; 2] {
     let archive = store.groups.iter().map(|group| {
         let arguments = format!("archive {}", group.number);
-        run(Pick::Any.of(group.first), SHARDED_IF_CURRENT, arguments)
+        run(
+            MemberSelector::Any.of(group.first),
+            SHARDED_IF_CURRENT,
+            arguments,
+        )
     });
     let choose = format!("choose {} <to>", store.groups.len() - 1);
     let reach = store.groups.iter().flat_map(|group| {
         [
-            in_group(store, group, Pick::Any, "check-all <point>"),
-            in_group(store, group, Pick::At, "check-disk <point>"),
+            in_group(store, group, MemberSelector::Any, "check-all <point>"),
+            in_group(store, group, MemberSelector::At, "check-disk <point>"),
         ]
     });
     let title = "all groups have archived one restore point";
     let choose = store
         .step("choose-point", Check, title)
         .with(archive)
-        .with([run(Pick::Any.of(store.groups[0].first), SHARDED, choose)]);
+        .with([run(
+            MemberSelector::Any.of(store.groups[0].first),
+            SHARDED,
+            choose,
+        )]);
     let title = "each group reaches it, and its disk has room";
     [
         choose,
@@ -206,7 +218,12 @@ fn check_groups(store: &StoreLayout<'_>) -> [AutomatedStep; 2] {
 }
 
 /// Runs [`RESTORE`], unless the group is younger than the restore point.
-fn in_group(store: &StoreLayout<'_>, group: &Group<'_>, pick: Pick, arguments: &str) -> Line {
+fn in_group(
+    store: &StoreLayout<'_>,
+    group: &Group<'_>,
+    pick: MemberSelector,
+    arguments: &str,
+) -> Line {
     if !store.is_sharded() {
         return run(pick.of(group.first), RESTORE, arguments);
     }
@@ -218,7 +235,7 @@ fn in_group(store: &StoreLayout<'_>, group: &Group<'_>, pick: Pick, arguments: &
 fn prepare(store: &StoreLayout<'_>) -> [AutomatedStep; 2] {
     let in_each_group = |arguments: &str| {
         let groups = store.groups.iter();
-        Vec::from_iter(groups.map(|group| in_group(store, group, Pick::At, arguments)))
+        Vec::from_iter(groups.map(|group| in_group(store, group, MemberSelector::At, arguments)))
     };
     let prepare = match store.is_sharded() {
         true => in_each_group("prepare <point> <prepared> <in-place>"),
@@ -254,7 +271,7 @@ fn stop_store(restore: &mut Restore, store: &StoreLayout<'_>) {
         )
     }));
     if !copies.is_empty() {
-        restore.by_hand(manual(text::save_data_directory(), copies));
+        restore.manual_step(manual(text::save_data_directory(), copies));
     }
     if store.groups.iter().any(|group| group.elects) {
         let lines = store.groups.iter().map(|group| remove_state(store, group));
@@ -274,14 +291,14 @@ fn remove_state(store: &StoreLayout<'_>, group: &Group<'_>) -> Line {
     instead(group.first, &["sh", "-c", &script], "")
 }
 
-fn restore_groups_by_hand(restore: &mut Restore, store: &StoreLayout<'_>) {
+fn manual_group_restore(restore: &mut Restore, store: &StoreLayout<'_>) {
     let choose = manual(text::choose_restore_point(), [choose_point(store, TIME)]);
-    restore.by_hand(choose.expect("…\nset point=…"));
+    restore.manual_step(choose.expect("…\nset point=…"));
     let lines = store.groups.iter().map(|group| {
         let arguments = format!("restore {} POINT", group.number);
         instead(group.first, SHARDED, arguments)
     });
-    restore.by_hand(manual(text::restore_groups(), lines));
+    restore.manual_step(manual(text::restore_groups(), lines));
 }
 
 fn overwrite(store: &StoreLayout<'_>, title: String, environment: Program) -> AutomatedStep {
@@ -344,7 +361,7 @@ fn promote(restore: &mut Restore, layout: &Layout<'_>, store: &StoreLayout<'_>) 
         ),
         false => restore.silent_step(text::set_passwords(), passwords),
     }
-    restore.by_hand(Instruction::say(text::repair_subscriptions()));
+    restore.manual_step(Instruction::text_only(text::repair_subscriptions()));
 
     if store.is_sharded() {
         let title = format!("the groups of {name} agree on every transaction");

@@ -30,15 +30,15 @@ pub(in crate::product::backups) fn site_lost(layout: &Layout<'_>) -> Restore {
 
     if layout.has_storage_class {
         let advice = text::site_without_storage_class(layout.folder);
-        restore.by_hand(Instruction::say(advice));
+        restore.manual_step(Instruction::text_only(advice));
     }
-    restore.by_hand(Instruction::say(secrets(layout)));
+    restore.manual_step(Instruction::text_only(secrets(layout)));
     restore.step(
         text::set_up_hosts(),
         AutomatedStep::new("set-up", SetUp, "set up the empty hosts"),
     );
     open_backups(&mut restore, layout);
-    open_backups_by_hand(&mut restore, layout);
+    manual_open_backups(&mut restore, layout);
     for store in &layout.stores {
         match store.groups.is_empty() {
             true => snapshot::on_empty_hosts(&mut restore, layout, store),
@@ -74,7 +74,7 @@ fn leave_offsite_copy(restore: &mut Restore, layout: &Layout<'_>, offsite: &Name
     let remind = run(offsite, &[OFFSITE, &["remind", &command]].concat(), "");
     let title = "ask who owns the off-site copy";
     restore.automated([AutomatedStep::new("offsite-owner", Change, title).with([remind])]);
-    restore.by_hand(manual(text::take_over_offsite(), [take_over]));
+    restore.manual_step(manual(text::take_over_offsite(), [take_over]));
 }
 
 fn explanation(layout: &Layout<'_>) -> Words {
@@ -124,11 +124,11 @@ fn open_backups(restore: &mut Restore, layout: &Layout<'_>) {
     ]);
 }
 
-fn open_backups_by_hand(restore: &mut Restore, layout: &Layout<'_>) {
+fn manual_open_backups(restore: &mut Restore, layout: &Layout<'_>) {
     let repository = layout.repository;
-    restore.by_hand(manual(text::start_repository(), [start(repository)]));
+    restore.manual_step(manual(text::start_repository(), [start(repository)]));
     let download = layout.offsite.map(|offsite| instead(offsite, FETCH, ""));
-    restore.by_hand(match layout.is_in_bucket {
+    restore.manual_step(match layout.is_in_bucket {
         true => manual(text::take_over(), [run(repository, BACKUPS, "take-over")]),
         false => manual(text::load_offsite(), download),
     });
@@ -137,6 +137,6 @@ fn open_backups_by_hand(restore: &mut Restore, layout: &Layout<'_>) {
         [run(repository, BACKUPS, "check")],
     );
     check.gate = Some(Gate::new("the repository can take backups"));
-    restore.by_hand(check.expect("backups can be kept"));
-    restore.by_hand(list_times(layout, &Vec::from_iter(&layout.stores)));
+    restore.manual_step(check.expect("backups can be kept"));
+    restore.manual_step(list_times(layout, &Vec::from_iter(&layout.stores)));
 }

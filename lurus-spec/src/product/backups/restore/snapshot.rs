@@ -6,7 +6,7 @@ use crate::literal::Name;
 use crate::localization::{Language, Words};
 use crate::plan::Instruction;
 use crate::plan::automation::AutomatedStep;
-use crate::plan::automation::Effect::{Change, Check, Destroy, StartClients, StopClients, Try};
+use crate::plan::automation::Effect::{Change, Check, Destroy, StartClients, StopClients, Trial};
 use crate::product::backups::layout::{Layout, StoreLayout};
 
 /// `None` for a store that can only be restored as a whole.
@@ -23,12 +23,12 @@ pub(super) fn part_lost(layout: &Layout<'_>, store: &StoreLayout<'_>) -> Option<
             .with([load(store, "<backup> --only <only> --yes")]),
     ]);
 
-    let mut says = vec![text::restore_part()];
-    says.extend(store.volume_server.map(|_| text::file_patterns()));
-    says.push(text::asks_first());
-    restore.by_hand(list_times(layout, &[store]));
+    let mut description = vec![text::restore_part()];
+    description.extend(store.volume_server.map(|_| text::file_patterns()));
+    description.push(text::asks_first());
+    restore.manual_step(list_times(layout, &[store]));
     let line = load(store, &format!("{TIME} --only PATTERN"));
-    restore.by_hand(manual(text::paragraph(says), [line]));
+    restore.manual_step(manual(text::paragraph(description), [line]));
     Some(restore)
 }
 
@@ -46,7 +46,7 @@ pub(super) fn data_lost(layout: &Layout<'_>, store: &StoreLayout<'_>) -> Restore
     );
     restore.command("restore", name, "to:time? backup:found");
     restore.automated([choose_backup(store, "<to>")]);
-    restore.by_hand(list_times(layout, &[store]));
+    restore.manual_step(list_times(layout, &[store]));
 
     if !store.users.is_empty() {
         let lines = store.users.iter().map(stop_client);
@@ -59,20 +59,20 @@ pub(super) fn data_lost(layout: &Layout<'_>, store: &StoreLayout<'_>) -> Restore
     }
     let title = "back up the current data, so that you can return to it";
     let backup = store
-        .step("last-backup", Try, title)
+        .step("last-backup", Trial, title)
         .with([repeat(&store.backup)]);
     restore.step(text::back_up_first(name), backup);
 
     let title = format!("delete the data of {name}, and restore the backup");
     restore.automated([overwrite(store, title, Vec::new())]);
     if let Some(server) = store.volume_server {
-        restore.by_hand(manual(text::empty_volumes(), [empty_volumes(server)]));
+        restore.manual_step(manual(text::empty_volumes(), [empty_volumes(server)]));
     } else {
         restore.automated([store.wait_until_healthy()]);
-        restore.by_hand(manual(text::erase_store(), store.members.iter().map(erase)));
-        start_by_hand(&mut restore, store);
+        restore.manual_step(manual(text::erase_store(), store.members.iter().map(erase)));
+        manual_start(&mut restore, store);
     }
-    restore.by_hand(load_by_hand(text::restore_backup(), store, TIME));
+    restore.manual_step(manual_load(text::restore_backup(), store, TIME));
 
     if !store.users.is_empty() {
         let lines = store.users.iter().map(start_client);
@@ -91,7 +91,7 @@ pub(super) fn data_lost(layout: &Layout<'_>, store: &StoreLayout<'_>) -> Restore
 pub(super) fn on_empty_hosts(restore: &mut Restore, layout: &Layout<'_>, store: &StoreLayout<'_>) {
     let name = store.name;
     let mut create_volumes = Vec::new();
-    start_by_hand(restore, store);
+    manual_start(restore, store);
     if let Some(server) = store.volume_server {
         create_volumes.extend(
             store
@@ -100,10 +100,10 @@ pub(super) fn on_empty_hosts(restore: &mut Restore, layout: &Layout<'_>, store: 
                 .flat_map(|member| [start(member), stop(member)]),
         );
         let lines = store.members.iter().map(stop).chain([start(server)]);
-        restore.by_hand(manual(text::start_volume_server(), lines));
-        restore.by_hand(manual(text::empty_volumes(), [empty_volumes(server)]));
+        restore.manual_step(manual(text::start_volume_server(), lines));
+        restore.manual_step(manual(text::empty_volumes(), [empty_volumes(server)]));
     }
-    restore.by_hand(load_by_hand(text::restore_newest(name), store, ""));
+    restore.manual_step(manual_load(text::restore_newest(name), store, ""));
 
     // The backup is chosen before the store starts, because its schedule may back it up while it is empty.
     let title = format!("the newest backup of {name} is known");
@@ -152,9 +152,9 @@ fn load(store: &StoreLayout<'_>, arguments: &str) -> Line {
     instead(&store.restore_test, BACKUPS, arguments)
 }
 
-fn load_by_hand(says: Words, store: &StoreLayout<'_>, time: &str) -> Instruction {
+fn manual_load(description: Words, store: &StoreLayout<'_>, time: &str) -> Instruction {
     let name = store.name;
-    manual(says, [load(store, time)]).expect(format!(
+    manual(description, [load(store, time)]).expect(format!(
         "The backup of … has …. It will be restored into {name}, which must be empty.\n\
          …\n\
          restored into {name}: …"
@@ -165,12 +165,12 @@ fn empty_volumes(server: &Name) -> Line {
     run(server, &["find"], "/volumes -mindepth 2 -delete")
 }
 
-fn start_by_hand(restore: &mut Restore, store: &StoreLayout<'_>) {
-    restore.by_hand(manual(
+fn manual_start(restore: &mut Restore, store: &StoreLayout<'_>) {
+    restore.manual_step(manual(
         text::start_empty(store.name),
         store.members.iter().map(start),
     ));
     if !store.tasks.is_empty() {
-        restore.by_hand(manual(text::run_setup_tasks(), store.run_setup_tasks()));
+        restore.manual_step(manual(text::run_setup_tasks(), store.run_setup_tasks()));
     }
 }

@@ -5,7 +5,7 @@
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::component::{EndpointRef, Lowering, Need, Reached, Rule, View};
+use crate::component::{EndpointRef, Lowering, Need, ResolvedEndpoint, Rule, View};
 use crate::literal::{Duration, Name};
 use crate::model::Setting;
 use crate::plan::KernelSetting;
@@ -16,7 +16,7 @@ use crate::report::{Origin, Report};
 pub(in crate::product) const HEALTHY: &str = "/healthz";
 
 /// Seconds between two readiness checks of a server, by a balancer that makes them.
-pub(in crate::product) const ASKED_EVERY: u64 = 5;
+pub(in crate::product) const CHECK_INTERVAL: u64 = 5;
 
 /// The readiness path of a service, if a proxy runs on several hosts and each uses only the instances on its own.
 pub(in crate::product) fn local_readiness<'a>(
@@ -24,7 +24,7 @@ pub(in crate::product) fn local_readiness<'a>(
     proxy: &Name,
     service: &EndpointRef,
 ) -> Option<&'a str> {
-    let Reached::Beside { group, port } = lowering.reached(proxy, service)? else {
+    let ResolvedEndpoint::Colocated { group, port } = lowering.reached(proxy, service)? else {
         return None;
     };
     lowering
@@ -54,7 +54,7 @@ pub(in crate::product) fn bare_path<'r, 'o>(
 }
 
 /// Whether an instance of a balancer sends the requests for an endpoint to another host.
-pub(in crate::product) fn leaves_host(
+pub(in crate::product) fn crosses_hosts(
     lowering: &Lowering<'_>,
     balancer: &Name,
     endpoint: &EndpointRef,
@@ -119,10 +119,10 @@ pub(in crate::product) fn low_ports(lowest: u16) -> KernelSetting {
 }
 
 /// A route of a balancer.
-pub(in crate::product) struct Handed<'v> {
+pub(in crate::product) struct BalancerRoute<'v> {
     pub(in crate::product) route: &'v Route,
     /// All routes that compete for the same requests, including this one.
-    pub(in crate::product) beside: Vec<&'v Route>,
+    pub(in crate::product) competitors: Vec<&'v Route>,
     /// The name and path of its requests: `ai.lurus.cn/v1/`.
     pub(in crate::product) requests: String,
     pub(in crate::product) balancer: &'v Name,
@@ -130,22 +130,22 @@ pub(in crate::product) struct Handed<'v> {
     pub(in crate::product) waits: Setting<Duration>,
 }
 
-/// The `explain` text of [`speaks_http`].
-pub(in crate::product) const SPEAKS_HTTP: &str = r#"A route forwards HTTP requests, so its endpoint must speak HTTP. A database answers the first line of a request with an error
+/// The `explain` text of [`check_http_protocol`].
+pub(in crate::product) const HTTP_PROTOCOL_HELP: &str = r#"A route forwards HTTP requests, so its endpoint must speak HTTP. A database answers the first line of a request with an error
 of its own protocol, and users see `502 Bad Gateway`.
 
 Name an endpoint whose protocol is `http`, such as the port `http` of a service, or a port named `grpc` for gRPC. Other
 rules check that the endpoint exists (L0401) and runs on a host (L0203). They report the line of the route."#;
 
 /// Finds routes to endpoints that do not speak HTTP.
-pub(in crate::product) fn speaks_http<'v>(
+pub(in crate::product) fn check_http_protocol<'v>(
     view: &View<'_>,
     rule: &Rule,
-    routes: impl Iterator<Item = Handed<'v>>,
+    routes: impl Iterator<Item = BalancerRoute<'v>>,
     report: &mut Report,
 ) {
     let declared = view.by_name();
-    for Handed {
+    for BalancerRoute {
         route, requests, ..
     } in routes
     {
@@ -199,25 +199,25 @@ pub(in crate::product) fn once<'v>(
 }
 
 /// Finds routes whose balancer gives up before the service behind it does.
-pub(in crate::product) fn patience<'v>(
+pub(in crate::product) fn check_idle_timeout<'v>(
     view: &View<'_>,
     rule: &Rule,
-    routes: impl Iterator<Item = Handed<'v>>,
+    routes: impl Iterator<Item = BalancerRoute<'v>>,
     report: &mut Report,
 ) {
     let declared = view.by_name();
-    for handed in routes {
-        let Handed {
+    for forwarded in routes {
+        let BalancerRoute {
             route,
-            beside,
+            competitors,
             requests,
             balancer,
             waits,
-        } = handed;
+        } = forwarded;
         let (waits, origin) = waits.into_parts();
         let wanted = declared.get(&route.to.component).and_then(|declaration| {
             let endpoint = declaration.endpoint(&route.to.endpoint)?;
-            route.slowest(endpoint, beside.iter().copied())
+            route.slowest(endpoint, competitors.iter().copied())
         });
         let Some(longest) = wanted.filter(|wanted| waits < wanted.value) else {
             continue;
@@ -248,7 +248,7 @@ pub(in crate::product) fn drains<'v>(
     view: &View<'_>,
     rule: &Rule,
     drain: Option<&Setting<Duration>>,
-    routes: impl Iterator<Item = Handed<'v>>,
+    routes: impl Iterator<Item = BalancerRoute<'v>>,
     report: &mut Report,
 ) {
     let declared = view.by_name();
@@ -256,12 +256,12 @@ pub(in crate::product) fn drains<'v>(
     let Some(drain) = drain.filter(|set| set.value.as_millis() > 0) else {
         return;
     };
-    let slow = routes.filter_map(|handed| {
-        let to = &handed.route.to;
+    let slow = routes.filter_map(|forwarded| {
+        let to = &forwarded.route.to;
         let endpoint = declared.get(&to.component)?.endpoint(&to.endpoint)?;
-        let beside = handed.beside.iter().copied();
-        let takes = handed.route.slowest(endpoint, beside)?;
-        (takes.value > drain.value).then_some((takes, &to.component, handed.balancer))
+        let beside = forwarded.competitors.iter().copied();
+        let takes = forwarded.route.slowest(endpoint, beside)?;
+        (takes.value > drain.value).then_some((takes, &to.component, forwarded.balancer))
     });
     let Some((takes, behind, balancer)) = slow.max_by_key(|(takes, ..)| takes.value) else {
         return;

@@ -31,7 +31,7 @@ literal! {
 }
 
 /// Nginx reads no word of more than 4,096 bytes.
-const LONGEST_WORD: usize = 4000;
+const MAX_TOKEN_LENGTH: usize = 4000;
 
 fn check_header_name(text: &str) -> Result<(), LiteralError> {
     let refuse = |why| Err(LiteralError::not_a("the name of a header", text, why));
@@ -53,7 +53,7 @@ fn check_header_name(text: &str) -> Result<(), LiteralError> {
 
 fn check_header_value(text: &str) -> Result<(), LiteralError> {
     let is_line = text.bytes().all(|byte| (b' '..=b'~').contains(&byte));
-    if is_line && (1..=3000).contains(&text.len()) && escaped(text).len() <= LONGEST_WORD {
+    if is_line && (1..=3000).contains(&text.len()) && escaped(text).len() <= MAX_TOKEN_LENGTH {
         return Ok(());
     }
     let why = "write one line of ASCII, of at most 3,000 characters";
@@ -164,7 +164,7 @@ impl Page {
         for c in text_file::content(self.as_str()).chars() {
             let c = escaped(c.encode_utf8(&mut [0; 4]));
             match parts.last_mut() {
-                Some(last) if last.len() + c.len() <= LONGEST_WORD => *last += &c,
+                Some(last) if last.len() + c.len() <= MAX_TOKEN_LENGTH => *last += &c,
                 Some(_) | None => parts.push(c),
             }
         }

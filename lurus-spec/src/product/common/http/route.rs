@@ -6,11 +6,11 @@
 use std::fmt;
 
 use crate::component::{
-    Endpoint, EndpointRef, HandedOn, HttpRoute, HttpSite, PathPattern, RoutePattern,
+    Endpoint, EndpointRef, ForwardedRoute, HttpRoute, HttpSite, PathPattern, RoutePattern,
 };
 use crate::literal::{DomainName, Duration, Input, LiteralError, literal};
 use crate::model::leaves::{Leaves, Nested};
-use crate::model::{CertificateName, Refused, Setting, accept, accept_meant, set_once};
+use crate::model::{CertificateName, Refused, Setting, accept, accept_corrected, set_once};
 use crate::plan::{self, checked};
 use crate::product::common::http::literals::{
     HeaderName, HeaderValue, LoginName, NginxDirective, Page,
@@ -124,7 +124,7 @@ impl VirtualHost {
     #[track_caller]
     pub fn new(name: impl Into<Input<DomainName>>) -> Self {
         let mut refused: Vec<Refused> = Vec::new();
-        let name = accept_meant(
+        let name = accept_corrected(
             &mut refused,
             "VirtualHost::new",
             name.into(),
@@ -174,7 +174,7 @@ impl VirtualHost {
     #[must_use]
     pub fn deny(mut self, path: impl Into<Input<RoutePath>>) -> Self {
         let origin = Origin::caller();
-        let path = accept_meant(&mut self.refused, "deny", path.into(), origin.clone());
+        let path = accept_corrected(&mut self.refused, "deny", path.into(), origin.clone());
         self.denied
             .extend(path.map(|path| Setting::new(path, origin)));
         self
@@ -185,7 +185,7 @@ impl VirtualHost {
     #[must_use]
     pub fn redirects_to(mut self, name: impl Into<Input<DomainName>>) -> Self {
         let origin = Origin::caller();
-        let name = accept_meant(
+        let name = accept_corrected(
             &mut self.refused,
             "redirects_to",
             name.into(),
@@ -201,7 +201,7 @@ impl VirtualHost {
     #[must_use]
     pub fn basic_auth(mut self, user: impl Into<Input<LoginName>>) -> Self {
         let origin = Origin::caller();
-        let user = accept_meant(&mut self.refused, "basic_auth", user.into(), origin.clone());
+        let user = accept_corrected(&mut self.refused, "basic_auth", user.into(), origin.clone());
         if let Some(user) = user {
             let new = Setting::new(user, origin);
             set_once(
@@ -278,7 +278,7 @@ impl Route {
     pub fn new(path: impl Into<Input<RoutePath>>, to: impl Into<EndpointRef>) -> Self {
         let origin = Origin::caller();
         let mut refused = Vec::new();
-        let path = accept_meant(&mut refused, "route", path.into(), origin.clone());
+        let path = accept_corrected(&mut refused, "route", path.into(), origin.clone());
         Self {
             path: path.unwrap_or_else(|| checked("/")),
             pattern: None,
@@ -359,7 +359,7 @@ impl Route {
     #[must_use]
     pub fn basic_auth(mut self, user: impl Into<Input<LoginName>>) -> Self {
         let origin = Origin::caller();
-        let user = accept_meant(&mut self.refused, "basic_auth", user.into(), origin.clone());
+        let user = accept_corrected(&mut self.refused, "basic_auth", user.into(), origin.clone());
         if let Some(user) = user {
             let new = Setting::new(user, origin);
             set_once(
@@ -411,7 +411,7 @@ impl VirtualHost {
                 .map(|path| path.value.to_string())
                 .collect(),
             has_login: self.login.is_some(),
-            own_settings: (self.logins().map(|set| ("basic_auth", &set.origin)))
+            proxy_only_settings: (self.logins().map(|set| ("basic_auth", &set.origin)))
                 .chain(self.headers.iter().map(|set| ("header", &set.origin)))
                 .chain(
                     self.maintenance
@@ -477,7 +477,7 @@ impl Route {
     }
 
     /// How long its balancer waits for the next part of an answer: as the route says, or else as the balancer does.
-    pub(in crate::product) fn patience(
+    pub(in crate::product) fn idle_timeout(
         &self,
         of_balancer: Option<&Setting<Duration>>,
         default: Duration,
@@ -487,12 +487,12 @@ impl Route {
             .unwrap_or_else(|| Setting::new(default, self.origin.clone()))
     }
 
-    /// The route as its balancer declares it. `patience` is how long the balancer waits for the next part of an answer.
-    pub(in crate::product) fn handed_on(&self, patience: Setting<Duration>) -> HandedOn {
-        HandedOn {
+    /// The route as its balancer declares it. `idle_timeout` is how long the balancer waits for the next part of an answer.
+    pub(in crate::product) fn forwarded(&self, timeout: Setting<Duration>) -> ForwardedRoute {
+        ForwardedRoute {
             path: self.path.to_string(),
             to: self.to.clone(),
-            patience,
+            idle_timeout: timeout,
             origin: self.origin.clone(),
         }
     }
@@ -520,9 +520,9 @@ impl Route {
             .max_by_key(|way| way.path.len())
             .into_iter()
             .chain(parts)
-            .map(|way| &way.patience)
+            .map(|way| &way.idle_timeout)
             .chain(&endpoint.patience)
-            .max_by_key(|patience| patience.value)
+            .max_by_key(|timeout| timeout.value)
     }
 }
 

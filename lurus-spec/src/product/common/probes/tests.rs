@@ -73,7 +73,7 @@ fn every_store_has_a_probe_an_alert_and_a_row() {
         for probe in &plan.probes {
             assert_eq!(probe.component.as_str(), "store");
             assert!(
-                series.insert((&probe.member.host, &probe.what)),
+                series.insert((&probe.member.host, &probe.description)),
                 "{kind}: a host reports one series twice"
             );
         }

@@ -21,7 +21,7 @@ pub(in crate::product) fn evidence(variable: Option<&str>, text: &str) -> Option
 }
 
 /// The words of `SMTP_PASS`, `smtp.pass` or `smtpPass`, in lower case.
-pub(in crate::product) fn words(name: &str) -> Vec<String> {
+pub(in crate::product) fn split_words(name: &str) -> Vec<String> {
     let mut spaced = String::new();
     for c in name.chars() {
         if c.is_uppercase() && spaced.ends_with(char::is_lowercase) {
@@ -57,7 +57,7 @@ fn names_secret(name: &str) -> bool {
         "signingkey",
         "masterkey",
     ];
-    let words = words(name);
+    let words = split_words(name);
     let joined = words.concat();
     let is_other = words
         .last()
@@ -69,7 +69,7 @@ fn names_secret(name: &str) -> bool {
 /// `STRIPE_KEY`. Only for variables: in files, most keys are those of maps.
 fn names_key(name: &str) -> bool {
     const HARMLESS: [&str; 6] = ["cache", "partition", "primary", "routing", "site", "sort"];
-    let words = words(name);
+    let words = split_words(name);
     matches!(&words[..], [.., kind, last] if last == "key" && !HARMLESS.contains(&kind.as_str()))
         && !is_public(&words)
 }
@@ -82,7 +82,7 @@ fn is_placeholder(text: &str) -> bool {
                 .chars()
                 .all(|c| matches!(c, 'A'..='Z' | '0'..='9' | '_'))
     };
-    text.contains(FreeText::HOLE)
+    text.contains(FreeText::PLACEHOLDER)
         || ["${", "$(", "{", "<", "%(", "os.environ/"]
             .iter()
             .any(|start| text.starts_with(start))

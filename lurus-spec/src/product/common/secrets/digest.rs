@@ -19,20 +19,20 @@ pub(in crate::product) fn in_url(url: &str, is_secret: &dyn Fn(&str) -> bool) ->
     let (scheme, rest) = url.split_at(scheme.map_or(0, |at| at + 3));
     let (server, path) = rest.split_at(rest.find(['/', '?', '#']).unwrap_or(rest.len()));
     let mut shown = match server.rsplit_once('@') {
-        Some((login, server)) => format!("{scheme}{}@{server}", hidden(login)),
+        Some((login, server)) => format!("{scheme}{}@{server}", redact(login)),
         None => format!("{scheme}{server}"),
     };
     let ends_word = |c: char| "/?#&='\"".contains(c);
     for piece in path.split_inclusive(ends_word) {
         let word = piece.trim_end_matches(ends_word);
         match !word.is_empty() && !word.starts_with(['<', '{', '$']) && is_secret(word) {
-            true => shown.push_str(&piece.replacen(word, &hidden(word), 1)),
+            true => shown.push_str(&piece.replacen(word, &redact(word), 1)),
             false => shown.push_str(piece),
         }
     }
     shown
 }
 
-pub(in crate::product) fn hidden(text: &str) -> String {
+pub(in crate::product) fn redact(text: &str) -> String {
     format!("<hidden-{}>", &short_digest(text)[..8])
 }

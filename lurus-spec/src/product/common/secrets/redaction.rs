@@ -1,7 +1,7 @@
 //! Hides the words of a text that may be secrets. The rest stays readable.
 
 use super::detection::{evidence, has_private_key};
-use super::digest::{hidden, in_url, without_tokens};
+use super::digest::{in_url, redact, without_tokens};
 
 /// The text without what looks like a password or a token. `variable` is the name that the text is assigned to.
 pub(crate) fn without_secrets(variable: Option<&str>, text: &str) -> String {
@@ -9,28 +9,28 @@ pub(crate) fn without_secrets(variable: Option<&str>, text: &str) -> String {
     // Braces refer to a secret, as in `Bearer {secret mail-token}`.
     let variable = variable.filter(|_| !text.contains('{'));
     if has_private_key(text) {
-        return hidden(text);
+        return redact(text);
     }
     let is_token = |word: &str| {
         word.len() >= 16 && word.contains(|c: char| c.is_ascii_digit() || c.is_ascii_uppercase())
     };
-    let mut shown: Vec<String> = Vec::new();
+    let mut redacted: Vec<String> = Vec::new();
     for word in text.split(' ') {
         // The name of a secret is at most two words before it: `password = …`.
-        let before = &shown[shown.len().saturating_sub(2)..];
+        let before = &redacted[redacted.len().saturating_sub(2)..];
         let is_secret =
             is_suspect && evidence(None, &format!("{} {word}", before.join(" "))).is_some();
-        shown.push(match (is_secret, word.contains("://")) {
-            (true, false) => hidden(word),
+        redacted.push(match (is_secret, word.contains("://")) {
+            (true, false) => redact(word),
             (true, true) => in_url(word, &|_| true),
             (false, true) if word.contains("http") => in_url(word, &is_token),
             (false, _) => word.to_owned(),
         });
     }
-    let shown = shown.join(" ");
-    match evidence(variable, &shown) {
-        Some(_) => hidden(text),
-        None => shown,
+    let redacted = redacted.join(" ");
+    match evidence(variable, &redacted) {
+        Some(_) => redact(text),
+        None => redacted,
     }
 }
 
@@ -75,5 +75,5 @@ pub fn secret_after(previous: &str, line: &str) -> Option<String> {
         (is_full(line) || is_full(previous) && is_base64(line)).then(|| line.trim())
     };
     let secret = secret.filter(|secret| !secret.is_empty())?;
-    Some(line.replace(secret, &hidden(secret)))
+    Some(line.replace(secret, &redact(secret)))
 }

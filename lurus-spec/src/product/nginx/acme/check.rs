@@ -90,7 +90,12 @@ fn check(view: &View<'_>, report: &mut Report) {
                     .help(format!("run it on three hosts, or {PROVIDE}")),
             );
         }
-        for (_, target) in view.cluster.kept.iter().filter(|(kept, _)| kept == name) {
+        for (_, target) in view
+            .cluster
+            .retained_components
+            .iter()
+            .filter(|(kept, _)| kept == name)
+        {
             report.push(
                 ISSUABLE
                     .warning(format!("nothing orders certificates on {}", target.value))

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use super::Written;
+use super::CustomDirective;
 use super::inheritance::{Key, key};
 use crate::component::{Check, Rule, View};
 use crate::model::Setting;
 use crate::product::common::http::nginx_syntax::Statement;
 use crate::product::nginx::access::Proxies;
-use crate::product::nginx::location::passes_elsewhere;
+use crate::product::nginx::location::has_custom_upstream;
 use crate::product::nginx::{Nginx, Route, headers};
 use crate::report::Report;
 
@@ -65,30 +65,30 @@ const REPEATED: [&str; 4] = ["limit_conn_zone", "log_format", "map", "server"];
 
 fn generated(view: &View<'_>, report: &mut Report) {
     for (nginx, _) in view.all::<Nginx>() {
-        for written in Written::all(nginx) {
-            repeated_directive(&written, report);
-            repeated_map(&written, report);
-            repeated_headers(&written, &written.statement, report);
+        for block in CustomDirective::all(nginx) {
+            repeated_directive(&block, report);
+            repeated_map(&block, report);
+            repeated_headers(&block, &block.statement, report);
         }
     }
 }
 
-fn repeated_directive(written: &Written<'_>, report: &mut Report) {
-    let name = written.statement.name();
+fn repeated_directive(block: &CustomDirective<'_>, report: &mut Report) {
+    let name = block.statement.name();
     if name == "client_max_body_size"
-        && written.host.is_some()
-        && !written.route.is_some_and(Route::is_grpc)
+        && block.host.is_some()
+        && !block.route.is_some_and(Route::is_grpc)
     {
         return;
     }
     let help = match OPTIONS.iter().find(|(option, _)| *option == name) {
         Some((_, help)) => *help,
-        None if written.host.is_none() && is_in_http_block(written.nginx, name) => {
+        None if block.host.is_none() && is_in_http_block(block.nginx, name) => {
             "write it on a `VirtualHost`, or remove it if Nginx does not allow it in a `server` block"
         }
-        None if written
+        None if block
             .route
-            .is_some_and(|route| is_in_location(written.nginx, route, name)) =>
+            .is_some_and(|route| is_in_location(block.nginx, route, name)) =>
         {
             "remove it: it follows from the route's service and options"
         }
@@ -97,20 +97,20 @@ fn repeated_directive(written: &Written<'_>, report: &mut Report) {
     let title = format!("the directive `{name}` is already generated");
     // Outside a route, Nginx takes these timeouts, which then apply to the author's own locations only.
     let is_timeout = matches!(name, "proxy_read_timeout" | "proxy_send_timeout");
-    let finding = match !is_timeout || written.route.is_some() {
+    let finding = match !is_timeout || block.route.is_some() {
         true => GENERATED.error(title),
         false => GENERATED.warning(title),
     };
     report.push(
         finding
-            .primary(written.origin.clone(), "repeats it")
+            .primary(block.origin.clone(), "repeats it")
             .help(help),
     );
 }
 
 /// Nginx silently takes the last `map` of a variable.
-fn repeated_map(written: &Written<'_>, report: &mut Report) {
-    let ["map", _, variable] = written.statement.words[..] else {
+fn repeated_map(block: &CustomDirective<'_>, report: &mut Report) {
+    let ["map", _, variable] = block.statement.words[..] else {
         return;
     };
     let end = format!(" {variable} {{");
@@ -119,39 +119,39 @@ fn repeated_map(written: &Written<'_>, report: &mut Report) {
         report.push(
             GENERATED
                 .warning(format!("the variable `{variable}` is already generated"))
-                .primary(written.origin.clone(), "only one of the two counts")
+                .primary(block.origin.clone(), "only one of the two counts")
                 .help("remove this `map`, or give its variable another name"),
         );
     }
 }
 
-fn repeated_headers(written: &Written<'_>, statement: &Statement<'_>, report: &mut Report) {
-    if key(statement).is_some_and(|key| {
-        key.0 != "proxy_hide_header" && generated_headers(written).contains(&key)
-    }) {
+fn repeated_headers(block: &CustomDirective<'_>, statement: &Statement<'_>, report: &mut Report) {
+    if key(statement)
+        .is_some_and(|key| key.0 != "proxy_hide_header" && generated_headers(block).contains(&key))
+    {
         report.push(
             GENERATED
                 .warning(format!(
                     "the header `{}` is already generated",
                     statement.word(1)
                 ))
-                .primary(written.origin.clone(), "only one of the two is sent")
+                .primary(block.origin.clone(), "only one of the two is sent")
                 .help(format!("remove `{}`", statement.text)),
         );
     }
-    let is_foreign = passes_elsewhere(written.nginx, statement);
+    let is_foreign = has_custom_upstream(block.nginx, statement);
     for child in statement.children() {
         if !is_foreign || child.name() != "proxy_set_header" {
-            repeated_headers(written, &child, report);
+            repeated_headers(block, &child, report);
         }
     }
 }
 
-fn generated_headers(written: &Written<'_>) -> BTreeSet<Key> {
+fn generated_headers(block: &CustomDirective<'_>) -> BTreeSet<Key> {
     let proxies = Proxies::default();
     let mut lines = headers::of_edge(&proxies);
-    for host in written.hosts() {
-        lines.extend(headers::of_host(written.nginx, host));
+    for host in block.hosts() {
+        lines.extend(headers::of_host(block.nginx, host));
         if host.routes.iter().any(Route::is_grpc) {
             lines.extend(headers::of_grpc(&proxies));
         }

@@ -6,7 +6,7 @@ use crate::model::Setting;
 use crate::plan::DeniedPath;
 use crate::product::common::http::nginx_syntax::Statement;
 use crate::product::nginx::headers::NO_LOGIN;
-use crate::product::nginx::location::{Location, passes_elsewhere};
+use crate::product::nginx::location::{Location, has_custom_upstream};
 use crate::product::nginx::parsed::statements;
 use crate::product::nginx::{Nginx, NginxDirective};
 
@@ -63,13 +63,16 @@ impl Block {
     fn merged(
         &self,
         nginx: &Nginx,
-        own: &[Statement<'_>],
+        statements: &[Statement<'_>],
         denied: &[DeniedPath],
         is_for_services: bool,
     ) -> Self {
-        let mut keys: BTreeSet<Key> = own.iter().filter_map(key).collect();
+        let mut keys: BTreeSet<Key> = statements.iter().filter_map(key).collect();
         // Where the edge asks for no password, the header is the service's.
-        if own.iter().any(|one| one.words == ["auth_basic", "off"]) {
+        if statements
+            .iter()
+            .any(|one| one.words == ["auth_basic", "off"])
+        {
             let removing = self.entries.iter().filter(|(_, line)| line == NO_LOGIN);
             keys.extend(removing.map(|(key, _)| key.clone()));
         }
@@ -84,11 +87,11 @@ impl Block {
             }
             block.entries.push((key.clone(), line.clone()));
         }
-        for statement in own {
+        for statement in statements {
             let entry = key(statement).map(|key| (key, statement.text.to_owned()));
             block.entries.extend(entry);
         }
-        for statement in own {
+        for statement in statements {
             let line = block.line(nginx, statement, denied);
             block.lines.push(line);
         }
@@ -110,7 +113,7 @@ impl Block {
                 lines.push(format!("if ($uri ~* \"{pattern}\") {{ return 404; }}"));
             }
         }
-        let is_for_services = !passes_elsewhere(nginx, statement);
+        let is_for_services = !has_custom_upstream(nginx, statement);
         lines.extend(self.merged(nginx, &children, denied, is_for_services).lines);
         statement.with_children(&lines)
     }

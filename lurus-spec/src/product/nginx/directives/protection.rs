@@ -1,6 +1,6 @@
 //! Rules about protections that do not protect.
 
-use super::Written;
+use super::CustomDirective;
 use crate::component::{Check, Rule, View};
 use crate::guarantees::Addresses;
 use crate::guarantees::warning::STATED;
@@ -28,11 +28,11 @@ const LOGIN: &str = "remove the `auth_basic` directives, and write `.basic_auth(
 fn effective(view: &View<'_>, report: &mut Report) {
     for (nginx, _) in view.all::<Nginx>() {
         let mut last_list = None;
-        for written in Written::all(nginx) {
-            let block = std::ptr::from_ref(written.block());
-            let found = match written.statement.words[..] {
+        for directive_block in CustomDirective::all(nginx) {
+            let block = std::ptr::from_ref(directive_block.block());
+            let found = match directive_block.statement.words[..] {
                 ["allow" | "deny", _] if last_list.replace(block) != Some(block) => {
-                    of_list(&written)
+                    of_list(&directive_block)
                 }
                 ["auth_basic_user_file", file] if !has_file(nginx, file) => {
                     let title =
@@ -41,17 +41,17 @@ fn effective(view: &View<'_>, report: &mut Report) {
                 }
                 ["auth_basic", realm] if realm != "off" => {
                     let lacks_file = |policy: &Policy| {
-                        policy.asks_for_password && policy.password_file.is_none()
+                        policy.requires_password && policy.password_file.is_none()
                     };
                     let title = "`auth_basic` without a password file admits every client";
-                    policies(&written)
+                    policies(&directive_block)
                         .iter()
                         .any(lacks_file)
                         .then(|| EFFECTIVE.error(title).help(LOGIN))
                 }
                 _ => None,
             };
-            let origin = written.origin.clone();
+            let origin = directive_block.origin.clone();
             report.extend(found.map(|one| one.primary(origin, "does not do what it seems to")));
         }
     }
@@ -66,19 +66,19 @@ fn has_file(nginx: &Nginx, file: &str) -> bool {
 }
 
 /// The rules of the routes to which a statement may apply.
-fn policies(written: &Written<'_>) -> Vec<Policy> {
+fn policies(block: &CustomDirective<'_>) -> Vec<Policy> {
     let of_host = |host: &VirtualHost| {
-        let routes = Routes::of(written.nginx, host);
-        let own = written.route.map_or(&host.routes[..], std::slice::from_ref);
+        let routes = Routes::of(block.nginx, host);
+        let own = block.route.map_or(&host.routes[..], std::slice::from_ref);
         Vec::from_iter(own.iter().flat_map(|route| routes.policies(route)))
     };
-    written.hosts().into_iter().flat_map(of_host).collect()
+    block.hosts().into_iter().flat_map(of_host).collect()
 }
 
 /// The finding for the list that begins with a statement.
-fn of_list(written: &Written<'_>) -> Option<Diagnostic> {
-    let list = policy::list(&statements(written.block()));
-    let mut policies = policies(written);
+fn of_list(block: &CustomDirective<'_>) -> Option<Diagnostic> {
+    let list = policy::list(&statements(block.block()));
+    let mut policies = policies(block);
     policies.retain(|policy| {
         policy.list == list && (!policy.satisfies_any || policy.logins().is_empty())
     });

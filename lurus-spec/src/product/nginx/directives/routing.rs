@@ -2,20 +2,20 @@
 
 use std::collections::BTreeSet;
 
-use super::Written;
+use super::CustomDirective;
 use crate::component::{Check, RoutePattern, Rule, View};
 use crate::guarantees::Addresses;
 use crate::guarantees::warning::STATED;
 use crate::plan::DeniedPath;
 use crate::product::common::http::nginx_syntax::Statement;
-use crate::product::nginx::location::{Location, passed_path, passes_elsewhere};
+use crate::product::nginx::location::{Location, has_custom_upstream, passed_path};
 use crate::product::nginx::parsed::statements;
 use crate::product::nginx::policy;
-use crate::product::nginx::routes::{Guarded, Routes};
+use crate::product::nginx::routes::{GuardedRoute, Routes};
 use crate::product::nginx::{Nginx, VirtualHost};
 use crate::report::{Diagnostic, Report};
 
-pub(in crate::product::nginx) const TAKEN: Rule = Rule {
+pub(in crate::product::nginx) const SHADOWED_ROUTE: Rule = Rule {
     code: "L1258",
     ensures: "Warn if an Nginx directive takes requests away from a route, or from ACME.",
     explain: r#"Nginx handles a request in one `location`, and each route is one. A `location` of your own inherits nothing from the route
@@ -27,7 +27,7 @@ For a regular expression, write `Route::matching(r"^/rooms/[^/]+/send$", worker.
 
 A `location` that answers some paths itself, such as `location = /robots.txt { return 204; }`, is fine."#,
     source: "ngx_http_core_module: location; seen with nginx 1.30",
-    check: Check::Described(taken),
+    check: Check::Described(check_shadowed_routes),
 };
 
 pub(in crate::product::nginx) const BYPASS: Rule = Rule {
@@ -50,33 +50,33 @@ If a directive's exception is intended, accept its warning with a reason. Each r
 
 const CHALLENGES: &str = "/.well-known/acme-challenge/";
 
-fn taken(view: &View<'_>, report: &mut Report) {
+fn check_shadowed_routes(view: &View<'_>, report: &mut Report) {
     for (nginx, _) in view.all::<Nginx>() {
-        for written in Written::all(nginx) {
+        for block in CustomDirective::all(nginx) {
             let mut warn = |title: String, help: &str| {
                 report.push(
-                    TAKEN
+                    SHADOWED_ROUTE
                         .warning(title)
-                        .primary(written.origin.clone(), "takes these requests")
+                        .primary(block.origin.clone(), "takes these requests")
                         .help(help),
                 );
             };
-            let Some(host) = written.host else {
-                if let Some(name) = shadowed_name(&written) {
+            let Some(host) = block.host else {
+                if let Some(name) = shadowed_name(&block) {
                     let help = "write its directives on the `VirtualHost`";
                     warn(format!("this `server` replaces the one for {name}"), help);
                 }
                 continue;
             };
-            if !host.routes.is_empty() && answers_everything(&written) {
-                let name = written.statement.name();
+            if !host.routes.is_empty() && answers_everything(&block) {
+                let name = block.statement.name();
                 warn(
                     format!("with this `{name}`, no request reaches the service"),
                     "remove it; `.deny(…)`, `.redirects_to(…)` and `.maintenance(…)` answer in place of a service",
                 );
             }
-            for statement in written.statement.flattened() {
-                if let Some((title, help)) = taken_by_location(nginx, host, &statement) {
+            for statement in block.statement.flattened() {
+                if let Some((title, help)) = shadowed_by_location(nginx, host, &statement) {
                     warn(title, &help);
                 }
             }
@@ -85,10 +85,10 @@ fn taken(view: &View<'_>, report: &mut Report) {
 }
 
 /// The name of a virtual host that a `server` of the author's has too.
-fn shadowed_name<'a>(written: &Written<'a>) -> Option<&'a str> {
-    let statement = &written.statement;
+fn shadowed_name<'a>(directive_block: &CustomDirective<'a>) -> Option<&'a str> {
+    let statement = &directive_block.statement;
     let block = statement.block.filter(|_| statement.name() == "server")?;
-    let hosts = written.hosts();
+    let hosts = directive_block.hosts();
     Statement::parse(block)
         .into_iter()
         .filter(|child| child.name() == "server_name")
@@ -96,11 +96,11 @@ fn shadowed_name<'a>(written: &Written<'a>) -> Option<&'a str> {
         .find(|name| hosts.iter().any(|host| host.name.as_str() == *name))
 }
 
-fn answers_everything(written: &Written<'_>) -> bool {
-    let statement = &written.statement;
+fn answers_everything(block: &CustomDirective<'_>) -> bool {
+    let statement = &block.statement;
     match statement.name() {
         "return" => true,
-        "try_files" => written.route.is_some(),
+        "try_files" => block.route.is_some(),
         "rewrite" => {
             let pattern = statement.word(1);
             is_redirect(statement)
@@ -116,7 +116,7 @@ fn is_redirect(rewrite: &Statement<'_>) -> bool {
 }
 
 /// The title and the help of a finding.
-fn taken_by_location(
+fn shadowed_by_location(
     nginx: &Nginx,
     host: &VirtualHost,
     statement: &Statement<'_>,
@@ -172,8 +172,11 @@ fn as_route_pattern(location: &Location<'_>) -> String {
     } else {
         ""
     };
-    let own = location.path;
-    let candidates = [format!("{flags}{own}"), format!("{flags}^.*(?:{own})")];
+    let location_path = location.path;
+    let candidates = [
+        format!("{flags}{location_path}"),
+        format!("{flags}^.*(?:{location_path})"),
+    ];
     let mut valid = candidates.into_iter();
     let valid = valid.find(|text| text.parse::<RoutePattern>().is_ok());
     valid.unwrap_or_else(|| "^/…".to_owned())
@@ -196,24 +199,24 @@ fn bypasses(view: &View<'_>, report: &mut Report) {
     };
     for (nginx, _) in view.all::<Nginx>() {
         let opening = opening_entries(nginx);
-        for written in Written::all(nginx) {
-            let has_login = written.hosts().iter().any(|host| host.login.is_some())
-                || written.route.is_some_and(|route| route.login.is_some());
-            let denied = written.host.map_or_default(denied_by);
+        for block in CustomDirective::all(nginx) {
+            let has_login = block.hosts().iter().any(|host| host.login.is_some())
+                || block.route.is_some_and(|route| route.login.is_some());
+            let denied = block.host.map_or_default(denied_by);
             // On a route, this says in Nginx's words what `.public()` says.
-            if written.route.is_some() && written.statement.words == ["auth_basic", "off"] {
+            if block.route.is_some() && block.statement.words == ["auth_basic", "off"] {
                 continue;
             }
-            for statement in written.statement.flattened() {
+            for statement in block.statement.flattened() {
                 if statement.name() == "proxy_cache_key" && !has_host(statement.word(1)) {
                     report.push(
                         BYPASS
                             .error("this `proxy_cache_key` lacks the host")
-                            .primary(written.origin.clone(), "sites would get each other's pages")
+                            .primary(block.origin.clone(), "sites would get each other's pages")
                             .help("begin it with `$scheme$host`, or remove it"),
                     );
                 }
-                if let Some(finding) = unguarded_directive(&written, &statement) {
+                if let Some(finding) = unguarded_directive(&block, &statement) {
                     report.push(finding);
                     continue;
                 }
@@ -231,7 +234,7 @@ fn bypasses(view: &View<'_>, report: &mut Report) {
                         "lets any client choose its address",
                         "name only your proxies, with `.behind(…)`",
                     )
-                } else if skips_route_guards(&written, &statement) {
+                } else if skips_route_guards(&block, &statement) {
                     (
                         "may get past the access rules or the rate limit of a route",
                         "write routes in its place",
@@ -248,12 +251,12 @@ fn bypasses(view: &View<'_>, report: &mut Report) {
                 };
                 let mut finding = BYPASS
                     .warning(format!("this `{}` {what}", statement.name()))
-                    .primary(written.origin.clone(), "makes an exception")
+                    .primary(block.origin.clone(), "makes an exception")
                     .help(format!(
                         "{help}; if it is intended, write `cluster.accept(\"L1259\", \"why\")`"
                     ));
                 let is_evaluated = matches!(
-                    written.statement.name(),
+                    block.statement.name(),
                     "allow" | "auth_basic" | "deny" | "satisfy"
                 );
                 if is_evaluated {
@@ -292,11 +295,11 @@ fn forwards_password(nginx: &Nginx, block: &Statement<'_>) -> bool {
     let mut headers = block.children();
     headers.retain(|child| child.name() == "proxy_set_header");
     let sets_login = |header: &Statement<'_>| header.word(1).eq_ignore_ascii_case("authorization");
-    passes_elsewhere(nginx, block) && !headers.is_empty() && !headers.iter().any(sets_login)
+    has_custom_upstream(nginx, block) && !headers.is_empty() && !headers.iter().any(sets_login)
 }
 
 /// Whether a `location` beside the routes may pass on requests of one that restricts its clients.
-fn skips_route_guards(written: &Written<'_>, statement: &Statement<'_>) -> bool {
+fn skips_route_guards(block: &CustomDirective<'_>, statement: &Statement<'_>) -> bool {
     const GUARDS: [&str; 5] = [
         "auth_basic",
         "auth_request",
@@ -304,7 +307,7 @@ fn skips_route_guards(written: &Written<'_>, statement: &Statement<'_>) -> bool 
         "limit_conn",
         "limit_req",
     ];
-    let (Some(host), None, Some(location)) = (written.host, written.route, Location::of(statement))
+    let (Some(host), None, Some(location)) = (block.host, block.route, Location::of(statement))
     else {
         return false;
     };
@@ -378,22 +381,24 @@ fn opening_entries(nginx: &Nginx) -> BTreeSet<*const u8> {
 
 /// The finding for a `location` or a `rewrite` that hands a service one of its guarded paths, and says nothing about who gets in.
 pub(super) fn unguarded_directive(
-    written: &Written<'_>,
+    block: &CustomDirective<'_>,
     statement: &Statement<'_>,
 ) -> Option<Diagnostic> {
-    let host = written.host?;
-    let (guarded, help) = match (written.route, &statement.words[..]) {
+    let host = block.host?;
+    let (guarded, help) = match (block.route, &statement.words[..]) {
         // After `break`, Nginx chooses no route again.
         (Some(route), ["rewrite", _, target, "break"]) if !route.public => {
-            let routes = Routes::of(written.nginx, host);
+            let routes = Routes::of(block.nginx, host);
             // The client chooses what follows a variable.
             let chosen = target.split_once('$').map(|(beginning, _)| beginning);
-            let own = routes.policies(route);
+            let route_policies = routes.policies(route);
             let guarded = routes.all.iter().find(|one| {
                 let path = one.route.path.as_str();
                 one.route.to == route.to
                     && (target.starts_with(path) || chosen.is_some_and(|it| path.starts_with(it)))
-                    && !own.iter().all(|own| one.policy.admits_all_of(own))
+                    && !route_policies
+                        .iter()
+                        .all(|route_policies| one.policy.admits_all_of(route_policies))
             });
             (
                 guarded?.route,
@@ -402,15 +407,15 @@ pub(super) fn unguarded_directive(
         }
         (None, ["location", ..]) => {
             let (location, children) = (Location::of(statement)?, statement.children());
-            let passes = |one| passed_path(written.nginx, one).is_some();
+            let passes = |one| passed_path(block.nginx, one).is_some();
             let rules = ["allow", "auth_basic", "auth_request", "deny"];
             let has_rules = children.iter().any(|one| rules.contains(&one.name()));
             if has_rules || !children.iter().any(passes) {
                 return None;
             }
-            let routes = Routes::of(written.nginx, host);
+            let routes = Routes::of(block.nginx, host);
             let guarded = routes.all.iter().find(|one| {
-                location.may_take(one.route.path.as_str())
+                location.may_match(one.route.path.as_str())
                     && !one.policy.admits_all_of(&routes.site)
             });
             (
@@ -423,7 +428,7 @@ pub(super) fn unguarded_directive(
     let (name, path) = (statement.name(), &guarded.path);
     let finding = BYPASS
         .error(format!("this `{name}` gets past the guard of {path}"))
-        .primary(written.origin.clone(), "passes its requests on")
+        .primary(block.origin.clone(), "passes its requests on")
         .secondary(guarded.origin.clone(), "admits fewer clients");
     Some(finding.help(help))
 }
@@ -498,7 +503,7 @@ pub(super) fn unprotected_routes(
 }
 
 /// The route `/admin/`, if it admits fewer clients than this route `/admin`, which takes that very path from it.
-fn guarded_sibling<'r, 'a>(routes: &'r Routes<'a>, at: usize) -> Option<&'r Guarded<'a>> {
+fn guarded_sibling<'r, 'a>(routes: &'r Routes<'a>, at: usize) -> Option<&'r GuardedRoute<'a>> {
     let one = &routes.all[at];
     let with_slash = format!("{}/", one.route.path);
     let later = routes.all[at + 1..].iter();

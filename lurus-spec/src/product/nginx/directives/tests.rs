@@ -71,15 +71,15 @@ edge | map $http_upgrade $connection_upgrade { default upgrade; } | warning L125
 edge | map $http_upgrade $wants_upgrade { default 1; } | fine
 route | limit_req zone=logins; rewrite ^/v1/(.*) /v2/$1 break; | fine
 route | allow 198.51.100.7; deny all; | fine";
-    let mut wrong = Vec::new();
+    let mut problems = Vec::new();
     for case in CASES.lines().skip(1) {
         let columns: Vec<&str> = case.split(" | ").collect();
         let found = codes(&site(columns[0], columns[1])).join(", ");
         if found != columns[2].replace("fine", "") {
-            wrong.push(format!("{case}: {found}"));
+            problems.push(format!("{case}: {found}"));
         }
     }
-    assert!(wrong.is_empty(), "{wrong:#?}");
+    assert!(problems.is_empty(), "{problems:#?}");
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::Written;
+use super::CustomDirective;
 use crate::component::{Check, EndpointRef, Rule, View};
 use crate::literal::Name;
 use crate::localization::listed;
@@ -38,12 +38,12 @@ fn exists(view: &View<'_>, report: &mut Report) {
         let known = names(nginx, |to| {
             let endpoint = declared
                 .get(&to.component)
-                .and_then(|own| own.endpoint(&to.endpoint));
+                .and_then(|declaration| declaration.endpoint(&to.endpoint));
             let onward = endpoint.into_iter().flat_map(|endpoint| &endpoint.hands_on);
-            onward.map(|way| way.to.clone()).collect()
+            onward.map(|onward_route| onward_route.to.clone()).collect()
         });
-        for written in Written::all(nginx) {
-            for statement in written.statement.flattened() {
+        for block in CustomDirective::all(nginx) {
+            for statement in block.statement.flattened() {
                 let Some(server) = server(statement.name(), statement.word(1)) else {
                     continue;
                 };
@@ -70,7 +70,7 @@ fn exists(view: &View<'_>, report: &mut Report) {
                             "`{}` has no upstream `{server}`",
                             nginx.meta.name.value
                         ))
-                        .primary(written.origin.clone(), "Nginx would not start with this")
+                        .primary(block.origin.clone(), "Nginx would not start with this")
                         .note(format!("its upstreams are {}", listed(&known)))
                         .help(help),
                 );

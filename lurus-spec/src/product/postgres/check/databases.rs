@@ -30,7 +30,7 @@ Every locale except `C` needs the encoding `UTF8`. The database of `Citus` is cr
 fn possible(view: &View<'_>, report: &mut Report) {
     for (patroni, _) in view.all::<Patroni>() {
         let sources = patroni.databases.iter().flat_map(|set| &set.value.source);
-        report.extend(sources.filter_map(|source| own_address(view, name_of(patroni), source)));
+        report.extend(sources.filter_map(|source| self_reference(view, name_of(patroni), source)));
     }
     let mut refuse = |origin: &Origin, title: String, help: &str| {
         let finding = POSSIBLE.error(title).primary(origin.clone(), "set here");
@@ -81,11 +81,13 @@ fn possible(view: &View<'_>, report: &mut Report) {
 }
 
 /// A source at which the members would reach themselves, directly or through their load balancer.
-fn own_address(view: &View<'_>, server: &Name, set: &Setting<SourceUrl>) -> Option<Diagnostic> {
+fn self_reference(view: &View<'_>, server: &Name, set: &Setting<SourceUrl>) -> Option<Diagnostic> {
     let source = set.value.parts();
     let host = source.host.as_str();
     let is_loopback = host == "localhost" || host.starts_with("127.");
-    let fronts = view.declarations().flat_map(|own| &own.fronts);
+    let fronts = view
+        .declarations()
+        .flat_map(|declaration| &declaration.fronts);
     let fronts = fronts.filter(|front| front.endpoint.component == *server);
     let groups: Vec<&Name> = fronts.map(|front| &front.group).chain([server]).collect();
     let same = view.members().find(|(_, group, member)| {

@@ -97,7 +97,7 @@ This rule does not check components that name their own image with `.image(…)`
 };
 
 /// A component whose members Patroni manages.
-pub(super) struct Kept<'v> {
+pub(super) struct PatroniCluster<'v> {
     /// Its settings, as for a component with a single group.
     pub(super) patroni: Cow<'v, Patroni>,
     base: &'static Base,
@@ -105,24 +105,28 @@ pub(super) struct Kept<'v> {
     groups: &'v [Group],
 }
 
-pub(super) fn kept<'v>(view: &'v View<'_>) -> impl Iterator<Item = Kept<'v>> {
-    let alone = view.all::<Patroni>().map(|(patroni, declaration)| Kept {
-        patroni: Cow::Borrowed(patroni),
-        base: &POSTGRES,
-        groups: &declaration.groups[..1],
-    });
-    let shared = view.all::<Citus>().map(|(citus, declaration)| Kept {
-        patroni: Cow::Owned(citus.patroni()),
-        base: &CITUS,
-        groups: citus.servers_of(declaration),
-    });
+pub(super) fn patroni_clusters<'v>(view: &'v View<'_>) -> impl Iterator<Item = PatroniCluster<'v>> {
+    let alone = view
+        .all::<Patroni>()
+        .map(|(patroni, declaration)| PatroniCluster {
+            patroni: Cow::Borrowed(patroni),
+            base: &POSTGRES,
+            groups: &declaration.groups[..1],
+        });
+    let shared = view
+        .all::<Citus>()
+        .map(|(citus, declaration)| PatroniCluster {
+            patroni: Cow::Owned(citus.patroni()),
+            base: &CITUS,
+            groups: citus.servers_of(declaration),
+        });
     alone.chain(shared)
 }
 
 fn members(view: &View<'_>, report: &mut Report) {
-    for kept in kept(view) {
-        for group in kept.groups {
-            members_of(view, &kept.patroni, group, report);
+    for elected in patroni_clusters(view) {
+        for group in elected.groups {
+            members_of(view, &elected.patroni, group, report);
         }
     }
 }
@@ -218,7 +222,7 @@ fn external_tls(patroni: &Patroni, view: &View<'_>) -> Option<Diagnostic> {
 }
 
 fn store(view: &View<'_>, report: &mut Report) {
-    for Kept { patroni, .. } in kept(view) {
+    for PatroniCluster { patroni, .. } in patroni_clusters(view) {
         let name = &patroni.meta.name;
         if let (Some(inside), Some(outside)) = (&patroni.etcd, patroni.etcd_outside.first()) {
             report.push(
@@ -247,7 +251,7 @@ fn store(view: &View<'_>, report: &mut Report) {
 }
 
 fn timing(view: &View<'_>, report: &mut Report) {
-    for Kept { patroni, .. } in kept(view) {
+    for PatroniCluster { patroni, .. } in patroni_clusters(view) {
         let name = &patroni.meta.name.value;
         let [ttl, wait, retry] = patroni.times(&view.site).map(|set| set.value);
         let options: [(&str, Option<&Setting<Duration>>, Duration, u64); 3] = [
@@ -307,7 +311,7 @@ fn store_timing(view: &View<'_>, report: &mut Report) {
         .all::<Etcd>()
         .map(|(etcd, _)| (&etcd.meta().name.value, etcd))
         .collect();
-    for Kept { patroni, .. } in kept(view) {
+    for PatroniCluster { patroni, .. } in patroni_clusters(view) {
         let store = patroni.etcd.as_ref();
         // Another rule reports references to components that are not in the cluster.
         let Some(etcd) = store.and_then(|store| stores.get(store.value.name())) else {
@@ -344,7 +348,8 @@ fn on_alpine(view: &View<'_>, report: &mut Report) {
         is_built || !view.cluster.targets.is_empty()
     });
     let streaming = streaming.map(|(streaming, _)| (streaming.meta().clone(), &POSTGRES));
-    let elected = kept(view).map(|kept| (kept.patroni.meta.clone(), kept.base));
+    let elected = patroni_clusters(view)
+        .map(|patroni_store| (patroni_store.patroni.meta.clone(), patroni_store.base));
     for (meta, base) in elected.chain(streaming) {
         let pin = view.site.inventory.image(base.image);
         let Some(pin) = pin.filter(|_| meta.image.is_none()) else {
@@ -366,7 +371,7 @@ fn on_alpine(view: &View<'_>, report: &mut Report) {
 
 fn versions(view: &View<'_>, report: &mut Report) {
     on_alpine(view, report);
-    for Kept { patroni, base, .. } in kept(view) {
+    for PatroniCluster { patroni, base, .. } in patroni_clusters(view) {
         let meta = &patroni.meta;
         if meta.image.is_some() {
             continue;

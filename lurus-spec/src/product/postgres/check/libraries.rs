@@ -50,12 +50,12 @@ pub(super) fn of_providers(rule: &Rule, server: &Server<'_>, report: &mut Report
     }
 }
 
-pub(super) fn too_late(rule: &Rule, server: &Server<'_>, report: &mut Report) {
+pub(super) fn check_load_order(rule: &Rule, server: &Server<'_>, report: &mut Report) {
     let component = &server.contents.meta.name.value;
     for library in ONLY_SHARED {
         let named_in = |list: &'static [&'static str]| {
             let mut named = settings::libraries_in(server.parameters, list);
-            named.find(|(name, _)| plain(name) == library)
+            named.find(|(name, _)| base_name(name) == library)
         };
         let databases = server.contents.databases.iter();
         let mut extensions = databases.flat_map(|set| &set.value.extensions);
@@ -75,7 +75,7 @@ pub(super) fn too_late(rule: &Rule, server: &Server<'_>, report: &mut Report) {
     }
 }
 
-fn plain(library: &str) -> &str {
+fn base_name(library: &str) -> &str {
     library.trim_matches('"').trim_start_matches("$libdir/")
 }
 
@@ -84,7 +84,7 @@ pub(super) fn unloaded(rule: &Rule, server: &Server<'_>, report: &mut Report) {
     let databases = server.contents.databases.iter();
     let extensions = databases.flat_map(|set| &set.value.extensions);
     let loaded = extensions.filter_map(|set| extensions::library(set.value.as_str()));
-    let named = settings::named_libraries(server.parameters).map(|(name, _)| plain(name));
+    let named = settings::named_libraries(server.parameters).map(|(name, _)| base_name(name));
     let statistics = server.query_statistics.then_some(extensions::STATISTICS);
     let loaded: Vec<&str> = loaded.chain(named).chain(statistics).collect();
     for Setting { value, origin } in server.parameters {

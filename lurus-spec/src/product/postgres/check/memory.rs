@@ -3,7 +3,7 @@
 use crate::component::{Check, Rule, View};
 use crate::literal::Size;
 use crate::model::Setting;
-use crate::product::postgres::check::elected::kept;
+use crate::product::postgres::check::elected::patroni_clusters;
 use crate::product::postgres::check::servers as described;
 use crate::product::postgres::common::Limits;
 use crate::product::postgres::streaming::Streaming;
@@ -42,7 +42,7 @@ pages, and its cache counts towards the same limit. With less than 15 %, memory 
 
 /// The limits of each component that runs PostgreSQL.
 pub(in crate::product) fn servers(view: &View<'_>) -> Vec<Limits> {
-    let elected = kept(view).map(|kept| {
+    let elected = patroni_clusters(view).map(|kept| {
         let sizes = kept.patroni.sizes().in_production(&view.site);
         kept.patroni.limits(&sizes)
     });

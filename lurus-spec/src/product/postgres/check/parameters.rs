@@ -6,8 +6,8 @@ use crate::component::{Check, Rule, View};
 use crate::model::Setting;
 use crate::product::postgres::check::{options, servers};
 use crate::product::postgres::common::image::CITUS;
-use crate::product::postgres::common::parameters::Place;
-use crate::product::postgres::common::{Scheme, Server, parameters, settings};
+use crate::product::postgres::common::parameters::Applicability;
+use crate::product::postgres::common::{HaMode, Server, parameters, settings};
 use crate::report::{Origin, Report};
 
 pub(super) const KNOWN: Rule = Rule {
@@ -22,14 +22,14 @@ such as `pg_stat_statements.max`, are not in the list and not checked. The same 
     check: Check::Described(known_parameters),
 };
 
-pub(super) const OWN: Rule = Rule {
+pub(super) const MANAGED_PARAMETERS: Rule = Rule {
     code: "L1411",
     ensures: "Ensure server parameters do not override settings that are derived from the description.",
     explain: r"Some parameters are derived from the rest of the description, such as the port, the number of connections, and everything that
 replication needs. With another value, members would not find each other, or could not fail over. For most of them there is an option,
 which changes everything that depends on the parameter.",
     source: "Patroni, dynamic configuration: parameters that Patroni controls",
-    check: Check::Described(own_parameters),
+    check: Check::Described(check_managed_parameters),
 };
 
 pub(super) const RISKY: Rule = Rule {
@@ -122,21 +122,23 @@ fn known_parameters(view: &View<'_>, report: &mut Report) {
 }
 
 /// Reports values that hurt: those with which the servers cannot work, or the others.
-fn hurting(view: &View<'_>, report: &mut Report, rule: Rule, errors: bool) {
+fn check_harmful_values(view: &View<'_>, report: &mut Report, rule: Rule, errors: bool) {
     for server in servers(view) {
         let component = &server.contents.meta.name.value;
         let mut all = server.parameters.iter();
         let has_certificate = all.any(|set| set.value.is("ssl_cert_file"));
         let is = |place| match place {
-            Place::Everywhere => true,
-            Place::Elected => server.scheme == Scheme::Elected,
-            Place::Declared => server.scheme == Scheme::Declared,
-            Place::Synchronous => server.synchronous,
-            Place::Citus => matches!(server.image, Some((_, image)) if image == CITUS.built),
-            Place::KnownImage => server.contents.meta.image.is_none(),
-            Place::Uncertified => !has_certificate,
-            Place::Encrypted => view.site.encryption(component).is_served(),
-            Place::Production => !view.site.development,
+            Applicability::Everywhere => true,
+            Applicability::Elected => server.scheme == HaMode::Elected,
+            Applicability::Declared => server.scheme == HaMode::Declared,
+            Applicability::Synchronous => server.synchronous,
+            Applicability::Citus => {
+                matches!(server.image, Some((_, image)) if image == CITUS.built)
+            }
+            Applicability::KnownImage => server.contents.meta.image.is_none(),
+            Applicability::Uncertified => !has_certificate,
+            Applicability::Encrypted => view.site.encryption(component).is_served(),
+            Applicability::Production => !view.site.development,
         };
         for Setting { value, origin } in server.parameters {
             let found = parameters::risk(value.name.as_str(), value.value.as_str(), is);
@@ -155,11 +157,11 @@ fn hurting(view: &View<'_>, report: &mut Report, rule: Rule, errors: bool) {
 }
 
 fn fatal(view: &View<'_>, report: &mut Report) {
-    hurting(view, report, FATAL, true);
+    check_harmful_values(view, report, FATAL, true);
 }
 
 fn risky(view: &View<'_>, report: &mut Report) {
-    hurting(view, report, RISKY, false);
+    check_harmful_values(view, report, RISKY, false);
     options::ignored_or_slow(view, report, RISKY);
     for server in servers(view).iter().filter_map(|server| server.sizes) {
         let (meta, volume) = (server.meta, server.in_production(&view.site).disk);
@@ -198,7 +200,7 @@ fn risky(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn own_parameters(view: &View<'_>, report: &mut Report) {
+fn check_managed_parameters(view: &View<'_>, report: &mut Report) {
     for server in servers(view) {
         let component = &server.contents.meta.name.value;
         let jobs_in = settings::jobs_in(&server.contents.databases);
@@ -213,12 +215,13 @@ fn own_parameters(view: &View<'_>, report: &mut Report) {
                 continue;
             };
             report.push(
-                OWN.error(format!(
-                    "parameter `{}` of `{component}` cannot be set to {}",
-                    value.name, value.value
-                ))
-                .primary(origin.clone(), "derived from the description")
-                .help(help),
+                MANAGED_PARAMETERS
+                    .error(format!(
+                        "parameter `{}` of `{component}` cannot be set to {}",
+                        value.name, value.value
+                    ))
+                    .primary(origin.clone(), "derived from the description")
+                    .help(help),
             );
         }
     }

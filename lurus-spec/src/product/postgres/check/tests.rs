@@ -2,7 +2,7 @@
 
 use crate::check::check;
 use crate::component::Cluster;
-use crate::fixture::{APP, DATA, NODES, cluster, codes, inventory_with, on_one_engine};
+use crate::fixture::{APP, DATA, NODES, cluster, codes, inventory_with, on_single_host};
 use crate::product::etcd::Etcd;
 use crate::product::haproxy::HaProxy;
 use crate::product::postgres::common::{SqlDatabase, SqlUser};
@@ -13,7 +13,7 @@ use crate::product::postgres::streaming::Streaming;
 fn found(databases: &[SqlDatabase], parameter: Option<(&'static str, &str)>) -> Vec<String> {
     let images = inventory_with(&[("patroni", "ghcr.io/lurus/patroni:4.1.6-pg16-cron")]);
     let cluster = Cluster::new("test", images).network(DATA);
-    let mut cluster = on_one_engine(cluster).trusts(APP).trusts(DATA);
+    let mut cluster = on_single_host(cluster).trusts(APP).trusts(DATA);
     let pg = Streaming::new("pg").on(NODES);
     let databases = databases.iter().cloned();
     let mut pg = databases.fold(pg, |pg, database| pg.database(database));

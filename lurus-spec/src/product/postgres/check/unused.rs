@@ -27,28 +27,28 @@ const WORTH_A_WARNING: Size = Size::gib(16);
 
 /// What the members of a host take.
 #[derive(Clone, Copy, Default)]
-struct Taken {
+struct HostUsage {
     bytes: u64,
     servers: u64,
 }
 
 fn unused(view: &View<'_>, report: &mut Report) {
-    let mut options: Vec<_> = servers(view).iter().filter_map(|own| own.sizes).collect();
-    options.retain(|own| own.memory_share.is_none());
+    let mut options: Vec<_> = servers(view).iter().filter_map(|item| item.sizes).collect();
+    options.retain(|item| item.memory_share.is_none());
     if view.site.development || options.is_empty() {
         return;
     }
-    let mut taken: BTreeMap<HostRef, Taken> = BTreeMap::new();
+    let mut taken: BTreeMap<HostRef, HostUsage> = BTreeMap::new();
     for (component, group, member) in view.members() {
         let is_own = options
             .iter()
-            .any(|own| own.meta.name.value == *name_of(component));
+            .any(|item| item.meta.name.value == *name_of(component));
         let host = taken.entry(member.host).or_default();
         host.bytes = host.bytes.saturating_add(member.memory.bytes());
         host.servers += u64::from(is_own && group.flushes);
     }
-    for own in options {
-        let hosts = own.meta.hosts().iter().filter_map(|handle| {
+    for item in options {
+        let hosts = item.meta.hosts().iter().filter_map(|handle| {
             let (host, taken) = (view.site.host(*handle)?, taken.get(handle)?);
             let used = host
                 .system_memory()
@@ -74,7 +74,7 @@ fn unused(view: &View<'_>, report: &mut Report) {
                 .unwrap_or(1))
         .max(1);
         let line = format!("`.memory_share(\"{percent}%\")`");
-        let (name, memory) = (&own.meta.name.value, own.on(&view.site).memory);
+        let (name, memory) = (&item.meta.name.value, item.on(&view.site).memory);
         let unused = Size::gib(unused.bytes() / Size::gib(1).bytes());
         report.push(
             UNUSED
@@ -82,14 +82,14 @@ fn unused(view: &View<'_>, report: &mut Report) {
                     "`{name}` leaves most of the memory of its hosts unused"
                 ))
                 .primary(
-                    own.meta.blame(own.meta.memory.as_ref()),
+                    item.meta.blame(item.meta.memory.as_ref()),
                     format!("each member has {memory}"),
                 )
                 .secondary(
                     host.memory_origin.clone(),
                     format!("{unused} of {} are unused", host.name),
                 )
-                .help(match own.meta.memory {
+                .help(match item.meta.memory {
                     Some(_) => format!("write {line} in place of `.memory(…)`"),
                     None => format!("add {line} to `{name}`"),
                 }),

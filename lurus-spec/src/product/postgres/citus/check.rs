@@ -1,7 +1,7 @@
 //! Rules of Citus.
 
 use crate::component::{Check, Rule, View, at_each};
-use crate::product::postgres::citus::{Citus, MOST_WORKERS};
+use crate::product::postgres::citus::{Citus, MAX_WORKERS};
 use crate::product::postgres::common::image::{CITUS, after};
 use crate::report::Report;
 use crate::versions::updated_postgres;
@@ -39,7 +39,7 @@ fn groups(view: &View<'_>, report: &mut Report) {
         let meta = &citus.meta;
         let name = &meta.name.value;
         let (workers, origin) = citus.workers_or_default().into_parts();
-        if workers == 0 || workers > MOST_WORKERS {
+        if workers == 0 || workers > MAX_WORKERS {
             let (title, help) = match workers {
                 0 => (
                     format!("`{name}` has no worker group to hold rows"),
@@ -47,9 +47,9 @@ fn groups(view: &View<'_>, report: &mut Report) {
                 ),
                 _ => (
                     format!(
-                        "`{name}` has {workers} worker groups, but may have at most {MOST_WORKERS}"
+                        "`{name}` has {workers} worker groups, but may have at most {MAX_WORKERS}"
                     ),
-                    format!("write at most `.workers({MOST_WORKERS})`"),
+                    format!("write at most `.workers({MAX_WORKERS})`"),
                 ),
             };
             report.push(

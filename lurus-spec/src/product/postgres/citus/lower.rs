@@ -10,7 +10,7 @@ use crate::plan::{
 use crate::product::postgres::citus::{Citus, scripts};
 use crate::product::postgres::common::image::{CITUS, without_anonymous_volume};
 use crate::product::postgres::common::{in_sql, monitoring as postgres, tls};
-use crate::product::postgres::patroni::{Patroni, Servers, Share, lower};
+use crate::product::postgres::patroni::{CitusGroup, Patroni, Servers, lower};
 use crate::template;
 
 /// The values of `finish.sh.hbs`.
@@ -34,7 +34,7 @@ pub(super) struct Finish {
 }
 
 /// Enough tries for a first start, which includes an election and a copy for each replica.
-const TRIES: u32 = 150;
+const MAX_ATTEMPTS: u32 = 150;
 
 pub(super) fn lower(citus: &Citus, lowering: &Lowering<'_>) -> Vec<Workload> {
     let patroni = citus.patroni();
@@ -58,7 +58,7 @@ pub(super) fn lower(citus: &Citus, lowering: &Lowering<'_>) -> Vec<Workload> {
             patroni: &patroni,
             group: &group,
             base: &CITUS,
-            share: Some(Share {
+            share: Some(CitusGroup {
                 number,
                 database,
                 nodes: &nodes,
@@ -72,7 +72,7 @@ pub(super) fn lower(citus: &Citus, lowering: &Lowering<'_>) -> Vec<Workload> {
         citus.sizes().describe(&lowering.site, &mut members);
         members.internal.removal_guard =
             (number == 0).then(|| super::scaling::guard(citus, lowering));
-        workloads.push(scripts::equipped(members, citus, number, lowering));
+        workloads.push(scripts::with_scripts(members, citus, number, lowering));
     }
     // The task runs in the same image as the servers.
     let build = workloads[0].build.clone();
@@ -96,7 +96,7 @@ fn finish(citus: &Citus, patroni: &Patroni, lowering: &Lowering<'_>) -> Workload
         "finish.sh",
         include_str!("finish.sh.hbs"),
         &Finish {
-            tries: TRIES,
+            tries: MAX_ATTEMPTS,
             transport: tls::parameters(&Transport::of(patroni.encryption(&lowering.site)), '&'),
             role: contents.role(),
             database: contents.databases().concat(),

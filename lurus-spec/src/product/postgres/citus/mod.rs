@@ -18,8 +18,8 @@ mod scripts;
 mod tests;
 
 use crate::component::{
-    ChangedDefault, Cluster, Component, Data, Declaration, Endpoint, EndpointRef, Group,
-    GroupMember, Lowering, Need, Pause, Promotion, Reach, Site, Speaks, Transport, place_on,
+    ChangedDefault, Cluster, Component, Data, Declaration, Endpoint, EndpointRef, FailoverTime,
+    Group, GroupMember, Lowering, Need, Promotion, Reach, Site, Speaks, Transport, place_on,
     place_task,
 };
 use crate::literal::{Duration, Input, Name, Port, Size};
@@ -27,11 +27,13 @@ use crate::localization::Words;
 use crate::model::{
     ChangeCosts, Described, HostRef, Inventory, Meta, Refused, Setting, Upgrade, VersionStep,
 };
-use crate::plan::{ClientAccess, Comparison, Details, Encrypted, Procedure, Rotation, Workload};
+use crate::plan::{
+    ClientAccess, Details, DriftCheck, EncryptionState, Procedure, Rotation, Workload,
+};
 use crate::product::etcd::EtcdRef;
 use crate::product::postgres::common::image::CITUS;
 use crate::product::postgres::common::{
-    Contents, ParameterName, Postgres, REST, SQL, Scheme, Server, ServerParameter, SqlDatabase,
+    Contents, HaMode, ParameterName, Postgres, REST, SQL, Server, ServerParameter, SqlDatabase,
     SqlName, SqlUser, UPGRADE, archive, monitoring as postgres, refused, settings, tls,
 };
 use crate::product::postgres::patroni::{
@@ -74,7 +76,7 @@ with_elections! {
 }
 
 /// The maximum number of worker groups. It is above any real need, and keeps a typing error from creating thousands of members.
-const MOST_WORKERS: u32 = 32;
+const MAX_WORKERS: u32 = 32;
 
 const fn upgrade(step: VersionStep) -> Upgrade {
     Upgrade {
@@ -93,13 +95,13 @@ const UPGRADES: &[Upgrade] = &[
 ];
 
 impl Postgres for CitusRef {
-    const SCHEME: Scheme = Scheme::Elected;
+    const SCHEME: HaMode = HaMode::Elected;
 }
 
 impl Citus {
-    pub(in crate::product) fn pause(&self, site: &Site<'_>) -> Pause {
+    pub(in crate::product) fn pause(&self, site: &Site<'_>) -> FailoverTime {
         let mut pause = self.patroni().pause(site);
-        pause.leaves_out.push("queries that wait for a lost worker");
+        pause.exclusions.push("queries that wait for a lost worker");
         pause
     }
 
@@ -120,7 +122,7 @@ impl Citus {
             contents: self.contents(),
             roles: &self.roles,
             parameters: &self.parameters,
-            scheme: Scheme::Elected,
+            scheme: HaMode::Elected,
             synchronous: self.synchronous_or_default().value,
             image: Some((&CITUS, CITUS.built)),
             sizes: Some(self.sizes()),
@@ -178,7 +180,7 @@ impl Citus {
 
     /// The numbers of the groups. The coordinator is group 0.
     fn numbers(&self) -> impl Iterator<Item = u32> + use<> {
-        0..=self.workers_or_default().value.min(MOST_WORKERS)
+        0..=self.workers_or_default().value.min(MAX_WORKERS)
     }
 
     /// The name of a group. The coordinator's group has the name of the component, because a proxy in front of the component is a
@@ -247,8 +249,10 @@ fn shift_ports(members: &mut [GroupMember], number: u32) {
     for port in members.iter_mut().flat_map(|member| &mut member.ports) {
         port.port = port.port.clone().and_then(|first| {
             let port = u32::from(first.get()) + number;
-            let own = u16::try_from(port).ok().and_then(|own| Port::new(own).ok());
-            own.ok_or_else(|| {
+            let candidate = u16::try_from(port)
+                .ok()
+                .and_then(|candidate| Port::new(candidate).ok());
+            candidate.ok_or_else(|| {
                 format!(
                     "worker group {number} would have port {port}, but the highest port is 65535"
                 )
@@ -363,7 +367,7 @@ impl Component for Citus {
         Speaks::Tls
     }
 
-    fn encrypted(&self, lowering: &Lowering<'_>) -> Encrypted {
+    fn encrypted(&self, lowering: &Lowering<'_>) -> EncryptionState {
         let groups: Vec<Name> = self.numbers().map(|number| self.group(number)).collect();
         tls::encrypted(&groups, lowering)
     }
@@ -389,11 +393,13 @@ impl Component for Citus {
     }
 
     fn refused(&self) -> Vec<&Refused> {
-        let own = self.meta.refused.iter();
-        own.chain(refused(&self.databases, &self.users)).collect()
+        let refusals = self.meta.refused.iter();
+        refusals
+            .chain(refused(&self.databases, &self.users))
+            .collect()
     }
 
-    fn comparisons(&self, lowering: &Lowering<'_>) -> Vec<Comparison> {
+    fn comparisons(&self, lowering: &Lowering<'_>) -> Vec<DriftCheck> {
         let groups = self.numbers().map(|number| self.group(number));
         groups
             .flat_map(|group| changes::comparisons(&group, lowering))

@@ -12,7 +12,7 @@ pub(super) fn probes(citus: &Citus, lowering: &Lowering<'_>) -> Vec<ClientProbe>
     let name = &citus.meta.name.value;
     let probes = lowering.members(name).iter().map(|member| ClientProbe {
         component: name.clone(),
-        what: "a write in every group".to_owned(),
+        description: "a write in every group".to_owned(),
         member: member.clone(),
         is_on_host: false,
         command: ["sh", "/etc/patroni/citus-probe.sh"]
@@ -28,7 +28,7 @@ pub(super) fn add_alerts(citus: &Citus, rules: &mut RuleGroup, site: &Site<'_>) 
     let job = rules.name.clone();
     let mut add =
         |alert: Alert, procedure| *rules = rules.clone().procedures(&[procedure]).alert(alert);
-    if job == *name && site.hosts_told {
+    if job == *name && site.exports_host_metrics {
         let action = "Distributed queries of applications fail. `cargo xtask status` names the group and its error.";
         add(failing(WRITES, action), (WRITES, "no-login"));
     }

@@ -9,7 +9,7 @@ use crate::product::postgres::common::REST;
 use crate::product::postgres::common::collation;
 use crate::product::postgres::common::image::{CITUS, installed};
 use crate::product::postgres::patroni::configuration::scope;
-use crate::product::postgres::patroni::operations::leaves_slots;
+use crate::product::postgres::patroni::operations::needs_slot_cleanup;
 use crate::product::postgres::patroni::timelines;
 
 const ENGLISH: &str = concat!(
@@ -91,7 +91,7 @@ fn data(citus: &Citus, lowering: &Lowering<'_>) -> Option<Value> {
         "strict": patroni.is_strict(),
         "scripts": "/etc/patroni",
         "ttl": citus.ttl_or_default().value.to_string(),
-        "leaves_slots": leaves_slots(&version),
+        "leaves_slots": needs_slot_cleanup(&version),
     });
     Some(data)
 }

@@ -16,8 +16,9 @@ pub(super) fn change_cost(
         return settings::change_cost(option, before, after);
     }
     let default = Citus::new("pg").workers_or_default().value;
-    let count = |said: Option<&str>| said.map_or(Some(default), |said| said.parse().ok());
-    let told = match count(after)?.cmp(&count(before)?) {
+    let count =
+        |declared: Option<&str>| declared.map_or(Some(default), |declared| declared.parse().ok());
+    let explanation = match count(after)?.cmp(&count(before)?) {
         std::cmp::Ordering::Less => {
             "first move the shards off the groups that leave, while they are still described: `cargo xtask run CLUSTER drain --set workers=NUMBER`, with the number of groups that stay"
         }
@@ -28,7 +29,7 @@ pub(super) fn change_cost(
     };
     Some(ChangeCost {
         cost: OptionCost::Procedure,
-        told: Some(told),
+        told: Some(explanation),
     })
 }
 

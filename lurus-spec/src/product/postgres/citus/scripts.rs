@@ -31,7 +31,7 @@ macro_rules! scripts {
 }
 
 /// The members of a group with their scripts.
-pub(super) fn equipped(
+pub(super) fn with_scripts(
     mut members: Workload,
     citus: &Citus,
     group: u32,

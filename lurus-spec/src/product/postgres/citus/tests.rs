@@ -2,7 +2,7 @@
 
 use crate::component::{Cluster, Component};
 use crate::fixture::{
-    DATA, NODES, cluster, codes, errors, file, inventory_with, on_one_engine, plan,
+    DATA, NODES, cluster, codes, errors, file, inventory_with, on_single_host, plan,
 };
 use crate::model::{Described, ImageRef, Loss};
 use crate::plan::checked;
@@ -25,10 +25,10 @@ fn the_template_reads_what_it_is_given() {
         groups: vec![String::new()],
         ..Finish::default()
     };
-    let mut mistakes = check_against(include_str!("finish.sh.hbs"), &finish);
+    let mut errors = check_against(include_str!("finish.sh.hbs"), &finish);
     let groups = include_str!("files/groups.sh.hbs");
-    mistakes.extend(check_against(groups, &Groups::default()));
-    assert!(mistakes.is_empty(), "{mistakes:?}");
+    errors.extend(check_against(groups, &Groups::default()));
+    assert!(errors.is_empty(), "{errors:?}");
 }
 
 /// A whole database: what a test makes of Citus, with an etcd, a balancer and a pool around it.
@@ -36,11 +36,11 @@ fn database(mut cluster: Cluster, change: impl FnOnce(Citus) -> Citus) -> Cluste
     cluster.accept("L0804", "no release of its image is without faults");
     let etcd = cluster.add(Etcd::new("etcd").on(NODES));
     let pg = cluster.add(change(citus(&etcd)));
-    in_front(&mut cluster, &pg);
+    with_proxies(&mut cluster, &pg);
     cluster
 }
 
-fn in_front(cluster: &mut Cluster, pg: &impl Postgres) -> PgBouncerRef {
+fn with_proxies(cluster: &mut Cluster, pg: &impl Postgres) -> PgBouncerRef {
     cluster.add(HaProxy::new("haproxy").on(NODES).postgres(pg));
     cluster.add(PgBouncer::new("pgbouncer").on(NODES).postgres(pg))
 }
@@ -108,7 +108,7 @@ fn the_image_is_built_of_versions_that_carry_it() {
     let with = |base: &str, own: &str| {
         let inventory = inventory_with(&[("citus-base", base), ("citus", own)]);
         errors(&database(
-            on_one_engine(Cluster::new("test", inventory).network(DATA).trusts(DATA)),
+            on_single_host(Cluster::new("test", inventory).network(DATA).trusts(DATA)),
             |citus| citus,
         ))
     };
@@ -128,7 +128,7 @@ fn the_faults_of_the_base_image_are_known() {
     let mut cluster = cluster();
     let etcd = cluster.add(Etcd::new("etcd").on(NODES));
     let pg = cluster.add(citus(&etcd));
-    in_front(&mut cluster, &pg);
+    with_proxies(&mut cluster, &pg);
     assert_eq!(codes(&cluster), ["warning L0804"]);
 }
 
@@ -138,10 +138,11 @@ fn the_tag_updates_postgres_to_a_release_without_them() {
         let base = format!("citusdata/citus:{base}");
         let own = format!("ghcr.io/lurus/citus:4.1.6{update}");
         let inventory = inventory_with(&[("citus-base", &base), ("citus", &own)]);
-        let mut cluster = on_one_engine(Cluster::new("test", inventory).network(DATA).trusts(DATA));
+        let mut cluster =
+            on_single_host(Cluster::new("test", inventory).network(DATA).trusts(DATA));
         let etcd = cluster.add(Etcd::new("etcd").on(NODES));
         let pg = cluster.add(citus(&etcd));
-        in_front(&mut cluster, &pg);
+        with_proxies(&mut cluster, &pg);
         cluster
     };
     for (base, release) in [
@@ -222,7 +223,7 @@ where
     );
     let etcd = cluster.add(Etcd::new("etcd").on(NODES));
     let pg = cluster.add(pg(&etcd));
-    let pool = in_front(&mut cluster, &pg);
+    let pool = with_proxies(&mut cluster, &pg);
     cluster.add(
         Service::new("orders", ImageRef::new("web"))
             .on(NODES)

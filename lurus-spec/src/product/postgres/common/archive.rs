@@ -16,12 +16,12 @@
 use serde::Serialize;
 
 use crate::component::{
-    Archived, Copied, Data, Declaration, Endpoint, EndpointRef, Lowering, Means, Need, Reach, Site,
-    Transport,
+    Copied, Data, Declaration, Endpoint, EndpointRef, Lowering, Means, Need, Reach, Site,
+    Transport, WalArchiveGroup,
 };
 use crate::literal::{Duration, Name, Port, SecretName, Size};
 use crate::model::{Meta, Setting};
-use crate::plan::recovery_server::PastServer;
+use crate::plan::recovery_server::RecoveryServer;
 use crate::plan::{
     Body, ConfigDir, ConfigFile, Cost, PortName, Symbol, Text, Volume, Workload, checked,
 };
@@ -114,13 +114,13 @@ pub(in crate::product) fn port(
 
 /// What becomes of the data of these groups, of which each has an archive of its own.
 pub(in crate::product) fn data(groups: impl IntoIterator<Item = Name>, disk: Size) -> Data {
-    let groups = groups.into_iter().map(|group| Archived {
+    let groups = groups.into_iter().map(|group| WalArchiveGroup {
         group,
         files: ARCHIVE.into(),
         sql: SQL.into(),
         folder: checked(DATA),
     });
-    let groups: Vec<Archived> = groups.collect();
+    let groups: Vec<WalArchiveGroup> = groups.collect();
     let count = u64::try_from(groups.len()).unwrap_or(u64::MAX);
     Data::Copied(Copied {
         size: disk.saturating_mul(count),
@@ -181,7 +181,7 @@ pub(in crate::product) fn settings(
     group: &Name,
     scripts: &str,
 ) -> Vec<(&'static str, String)> {
-    let Some(longest) = longest_wait(&meta.name.value, site) else {
+    let Some(longest) = archive_timeout(&meta.name.value, site) else {
         return Vec::new();
     };
     vec![
@@ -201,11 +201,11 @@ pub(in crate::product) fn settings(
 
 /// The longest time until a part of the log is sent although it is not full. The component that keeps the backups promises
 /// it.
-fn longest_wait(component: &Name, site: &Site<'_>) -> Option<Duration> {
+fn archive_timeout(component: &Name, site: &Site<'_>) -> Option<Duration> {
     let keeper = site.backed_up_by(component)?;
     let mut all = site.described.components.iter();
     let keeper = all.find(|other| &other.meta().name.value == keeper)?;
-    Some(keeper.promises(site, component)?.losing.value)
+    Some(keeper.recovery_objectives(site, component)?.losing.value)
 }
 
 /// The secret from which both sides of an archive make the certificates by which they know each other.
@@ -287,12 +287,12 @@ fn files(group: &Name, keeper: &Name, sizes: &Sizes, lowering: &Lowering<'_>) ->
 }
 
 /// How commands find and enter the recovered server of a group.
-pub(in crate::product) fn past_server() -> PastServer {
+pub(in crate::product) fn past_server() -> RecoveryServer {
     let words = |words: &[&str]| words.iter().map(|word| Text::literal(word)).collect();
     let program = format!("{MOUNT}/restore.py");
-    PastServer {
-        is_here: words(&["test", "-d", "/var/lib/postgresql/data/recovered/past"]),
-        fits_here: words(&["python3", &program, "fits"]),
+    RecoveryServer {
+        presence_check: words(&["test", "-d", "/var/lib/postgresql/data/recovered/past"]),
+        placement_check: words(&["python3", &program, "fits"]),
         enter: words(&["python3", &program, "enter"]),
     }
 }

@@ -5,10 +5,10 @@
 use std::fmt;
 use std::str::FromStr;
 
-use crate::component::Detailed;
+use crate::component::NamedValue;
 use crate::literal::{Input, Literal, LiteralError, literal};
 use crate::model::leaves::{Leaves, Nested};
-use crate::model::{ChangeCost, OptionCost, Refused, Setting, accept, accept_meant, set_once};
+use crate::model::{ChangeCost, OptionCost, Refused, Setting, accept, accept_corrected, set_once};
 use crate::plan::checked;
 use crate::product::postgres::common::{Locale, SourceCa, SourceUrl, SqlName};
 use crate::report::Origin;
@@ -139,7 +139,7 @@ pub(in crate::product) struct Publication {
 
 impl SqlDatabase {
     /// A database that belongs to the role of the applications, without anything in it.
-    pub(in crate::product) fn plain(name: SqlName) -> Self {
+    pub(in crate::product) fn empty(name: SqlName) -> Self {
         Self {
             name,
             owners: Vec::new(),
@@ -162,7 +162,7 @@ impl SqlDatabase {
     ) -> Self {
         let name = accept(&mut self.refused, option, name, Origin::caller());
         self.publications
-            .retain(|own| Some(&own.name) != name.as_ref());
+            .retain(|publication| Some(&publication.name) != name.as_ref());
         self.publications.extend(name.map(|name| Publication {
             name,
             has_all_tables,
@@ -177,10 +177,10 @@ impl SqlDatabase {
     #[track_caller]
     pub fn new(name: impl Into<Input<SqlName>>) -> Self {
         let mut refused = Vec::new();
-        let name = accept_meant(&mut refused, "new", name.into(), Origin::caller());
+        let name = accept_corrected(&mut refused, "new", name.into(), Origin::caller());
         Self {
             refused,
-            ..Self::plain(name.unwrap_or_else(|| checked("unnamed")))
+            ..Self::empty(name.unwrap_or_else(|| checked("unnamed")))
         }
     }
 
@@ -286,7 +286,7 @@ pub(in crate::product) fn change_cost(
     before: Option<&str>,
     after: Option<&str>,
 ) -> Option<ChangeCost> {
-    let both = [before?, after?].map(Detailed::parse);
+    let both = [before?, after?].map(NamedValue::parse);
     if option != "database" || both[0].name != both[1].name {
         return None;
     }
@@ -317,7 +317,7 @@ impl FromStr for SqlDatabase {
     type Err = LiteralError;
 
     fn from_str(name: &str) -> Result<Self, LiteralError> {
-        name.parse().map(Self::plain)
+        name.parse().map(Self::empty)
     }
 }
 
@@ -326,7 +326,7 @@ impl Literal for SqlDatabase {}
 
 impl From<SqlName> for Input<SqlDatabase> {
     fn from(name: SqlName) -> Self {
-        Self::Valid(SqlDatabase::plain(name))
+        Self::Valid(SqlDatabase::empty(name))
     }
 }
 
@@ -352,13 +352,13 @@ impl fmt::Display for SqlDatabase {
             .iter()
             .map(|set| format!("source {}", set.value));
         let ca = self.source_ca.iter().map(|_| "verified source".to_owned());
-        let publications = self
-            .publications
-            .iter()
-            .map(|own| match own.has_all_tables {
-                true => format!("publication {}", own.name),
-                false => format!("empty publication {}", own.name),
-            });
+        let publications =
+            self.publications
+                .iter()
+                .map(|publication| match publication.has_all_tables {
+                    true => format!("publication {}", publication.name),
+                    false => format!("empty publication {}", publication.name),
+                });
         let details = owners
             .chain(encoding)
             .chain(locale)
@@ -415,7 +415,7 @@ pub(super) fn with_details(
     details: impl Iterator<Item = String>,
 ) -> fmt::Result {
     let details: Vec<String> = details.collect();
-    write!(f, "{}", Detailed::new(name.as_str(), &details))
+    write!(f, "{}", NamedValue::new(name.as_str(), &details))
 }
 
 #[cfg(test)]

@@ -173,7 +173,7 @@ const LOADED: [&str; 5] = [
 ];
 
 /// Libraries of PostgreSQL itself that a server can load when it starts, without an extension.
-const ALONE: [&str; 7] = [
+const STANDALONE_LIBRARIES: [&str; 7] = [
     "auth_delay",
     "auto_explain",
     "basebackup_to_shell",
@@ -207,7 +207,7 @@ pub(in crate::product) fn source_of_library(library: &str) -> Option<Source> {
     let name = library.trim_matches('"');
     match name.trim_prefix("$libdir/") {
         "pg_partman_bgw" => source("pg_partman"),
-        name if ALONE.contains(&name) => Some(Source::Included),
+        name if STANDALONE_LIBRARIES.contains(&name) => Some(Source::Included),
         name => source(name),
     }
 }
@@ -215,7 +215,10 @@ pub(in crate::product) fn source_of_library(library: &str) -> Option<Source> {
 /// The library that has to be loaded for the parameters with this prefix to have any effect.
 pub(in crate::product) fn library_of_prefix(prefix: &str) -> Option<&'static str> {
     let name = if prefix == "cron" { CRON } else { prefix };
-    LOADED.into_iter().chain(ALONE).find(|known| *known == name)
+    LOADED
+        .into_iter()
+        .chain(STANDALONE_LIBRARIES)
+        .find(|known| *known == name)
 }
 
 /// The extension in the package of this name, if an author wrote the package instead.

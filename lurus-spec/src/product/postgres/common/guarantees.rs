@@ -16,7 +16,7 @@ pub(in crate::product) fn primary_and_standby(group: &Group) -> Survival {
             format!("{name} 的主库，以及一个确认其提交的备库"),
         ),
         of: group.member_names().collect(),
-        at_least: 2,
+        minimum: 2,
     }
 }
 

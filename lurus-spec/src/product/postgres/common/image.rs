@@ -77,7 +77,7 @@ impl Base {
     /// The major version of PostgreSQL in a supported image. Citus has variants for older ones, as in `14.1.0-pg17`.
     pub(in crate::product::postgres) fn major_of(&self, image: &Image) -> Option<u64> {
         let newest = (self.major)(&image.version())?;
-        let variant = after(image, OWN).filter(|_| self.image == CITUS.image);
+        let variant = after(image, TAG_PREFIX).filter(|_| self.image == CITUS.image);
         Some(variant.unwrap_or(newest))
     }
 
@@ -90,7 +90,7 @@ impl Base {
 
 /// Values for the Dockerfile templates.
 #[derive(Debug, Default, Serialize)]
-pub(in crate::product::postgres) struct Recipe {
+pub(in crate::product::postgres) struct DockerfileValues {
     /// The server in the base image.
     pub(in crate::product::postgres) server: &'static str,
     pub(in crate::product::postgres) base: String,
@@ -122,7 +122,7 @@ pub(in crate::product::postgres) struct Program {
 }
 
 /// The text before the major version in the tag of an image, and before the former one.
-pub(in crate::product::postgres) const OWN: &str = "-pg";
+pub(in crate::product::postgres) const TAG_PREFIX: &str = "-pg";
 pub(in crate::product::postgres) const FROM: &str = "-from";
 
 /// The number after a text in the tag of an image: 17 after `-pg` in `4.1.6-pg17-from16`. Extensions may begin with the same
@@ -168,21 +168,21 @@ pub(in crate::product) fn tag_with(image: &Image, release: &str) -> String {
 }
 
 /// The recipe of an image with Patroni; `None` if its base is not pinned, or its tag has no release of Patroni.
-pub(in crate::product) fn recipe(base: &Base, site: &Site<'_>) -> Option<Build> {
+pub(in crate::product) fn dockerfile(base: &Base, site: &Site<'_>) -> Option<Build> {
     let version = release(&site.inventory.image(base.built)?.image)?;
-    let recipe = Recipe {
+    let dockerfile = DockerfileValues {
         requirements: python::requirements(site.inventory, &version),
         is_unlocked: python::is_unlocked(site.inventory, &version),
         version: Some(version),
         ..on(base, site, |pin| &pin.image)?
     };
     Some(Build {
-        recipe: rendered(&recipe),
+        dockerfile: rendered(&dockerfile),
     })
 }
 
 /// What an image with a server and with pgBackRest has in any case.
-fn on(base: &Base, site: &Site<'_>, name: fn(&ImagePin) -> &Image) -> Option<Recipe> {
+fn on(base: &Base, site: &Site<'_>, name: fn(&ImagePin) -> &Image) -> Option<DockerfileValues> {
     let below = site.inventory.image(base.image)?;
     let built = &site.inventory.image(base.built)?.image;
     let backrest = backrest(built).map(|release| release.map(|part| part.to_string()).join("."));
@@ -197,28 +197,28 @@ fn on(base: &Base, site: &Site<'_>, name: fn(&ImagePin) -> &Image) -> Option<Rec
         .flatten()
         .chain(update.into_iter().flatten());
     let (pinned, packages) = packages.partition(|package: &String| package.contains('='));
-    Some(Recipe {
+    Some(DockerfileValues {
         server: base.server,
         base: name(below).to_string(),
         backrest,
         packages,
         pinned,
         lacks_data: base.has_new_layout(site),
-        ..Recipe::default()
+        ..DockerfileValues::default()
     })
 }
 
 /// What an image gets beside the server of this major version: extensions, and the former server with its own.
 fn packages(built: &Image, major: u64) -> Vec<String> {
-    let former = after(built, FROM);
-    let server = former.map(|former| format!("postgresql-{former}"));
-    let majors = former.into_iter().chain([major]);
+    let previous = after(built, FROM);
+    let server = previous.map(|previous| format!("postgresql-{previous}"));
+    let majors = previous.into_iter().chain([major]);
     let extensions = majors.flat_map(|of| extensions::packages(built, of, of != major));
     server.into_iter().chain(extensions).collect()
 }
 
-fn rendered(recipe: &Recipe) -> String {
-    template::render("Dockerfile", DOCKERFILE, recipe)
+fn rendered(dockerfile: &DockerfileValues) -> String {
+    template::render("Dockerfile", DOCKERFILE, dockerfile)
 }
 
 /// The official image plus the data directory, with its Dockerfile; `None` if the official image has the directory. The tag follows
@@ -231,24 +231,24 @@ pub(in crate::product::postgres) fn of_server(site: &Site<'_>) -> Option<(Image,
         .first()
         .filter(|major| **major >= NEW_LAYOUT)?;
     let on = |base: &Image| {
-        let recipe = Recipe {
+        let dockerfile = DockerfileValues {
             base: base.to_string(),
-            ..Recipe::default()
+            ..DockerfileValues::default()
         };
-        template::render("Dockerfile", SERVER_DOCKERFILE, &recipe)
+        template::render("Dockerfile", SERVER_DOCKERFILE, &dockerfile)
     };
     let (repository, version) = (pin.image.repository(), version(&pin.image)?);
     let content = content(&on(&pin.written));
     let image = format!("{repository}-streaming:{version}-{content}");
-    let recipe = on(&pin.image);
-    Some((image.parse().ok()?, Build { recipe }))
+    let dockerfile = on(&pin.image);
+    Some((image.parse().ok()?, Build { dockerfile }))
 }
 
 /// Mounts a tmpfs over the volume that the base image declares since PostgreSQL 18. Without it, every container would leave an
 /// anonymous volume behind.
 pub(in crate::product) fn without_anonymous_volume(mut workload: Workload) -> Workload {
     let build = workload.build.as_ref();
-    if build.is_some_and(|build| build.recipe.contains(" AS layout\n")) {
+    if build.is_some_and(|build| build.dockerfile.contains(" AS layout\n")) {
         // Nothing is stored there, so the other directories keep their sizes.
         let each = workload.scratch_share().bytes();
         workload.scratch.push(checked("/var/lib/postgresql"));
@@ -275,7 +275,7 @@ pub(in crate::product) fn of_backups(
     let with = |name: fn(&ImagePin) -> &Image| {
         let programs = programs.iter();
         let programs = programs.filter_map(|(source, pin)| source.in_image(name(pin)));
-        Some(Recipe {
+        Some(DockerfileValues {
             programs: programs.collect(),
             has_rclone,
             ..on(base, site, name)?
@@ -292,8 +292,8 @@ pub(in crate::product) fn of_backups(
     let repository = site.inventory.image(base.built)?.image.repository();
     let versions = Vec::from_iter(versions).concat();
     let image = format!("{repository}-backups:{below}{versions}-{content}");
-    let recipe = rendered(&with(|pin| &pin.image)?);
-    Some((image.parse().ok()?, Build { recipe }))
+    let dockerfile = rendered(&with(|pin| &pin.image)?);
+    Some((image.parse().ok()?, Build { dockerfile }))
 }
 
 /// The image of this store, if its backups run programs of it.
@@ -323,8 +323,11 @@ fn product_and_pin<'a>(
 ) -> Option<(&'static str, &'a ImagePin)> {
     let product = store.declare(site).image?;
     PROGRAMS.iter().find(|program| program.product == product)?;
-    let own = store.meta().image.as_ref().map(|set| set.value.name());
-    Some((product, site.inventory.image(own.unwrap_or(product))?))
+    let custom_image = store.meta().image.as_ref().map(|set| set.value.name());
+    Some((
+        product,
+        site.inventory.image(custom_image.unwrap_or(product))?,
+    ))
 }
 
 /// The images from which the programs of other stores are copied. Finding them declares every store that has backups, which is too
@@ -431,22 +434,22 @@ mod tests {
 
     #[test]
     fn the_template_reads_what_it_is_given() {
-        let recipe = Recipe {
+        let dockerfile = DockerfileValues {
             programs: vec![Program::default()],
             packages: vec![String::new()],
             pinned: vec![String::new()],
             requirements: vec![String::new()],
-            ..Recipe::default()
+            ..DockerfileValues::default()
         };
         for template in [DOCKERFILE, SERVER_DOCKERFILE] {
-            let mistakes = check_against(template, &recipe);
-            assert!(mistakes.is_empty(), "{mistakes:?}");
+            let errors = check_against(template, &dockerfile);
+            assert!(errors.is_empty(), "{errors:?}");
         }
     }
 
     #[test]
     fn the_tag_says_which_versions_an_image_has() {
-        for (tag, own, former) in [
+        for (tag, own, previous) in [
             ("4.1.6", None, None),
             ("4.1.6-pg16-backrest2.60.1", Some(16), None),
             ("4.1.6-pg17-from16-backrest2.60.1", Some(17), Some(16)),
@@ -455,8 +458,8 @@ mod tests {
         ] {
             let image = image(tag);
             assert_eq!(
-                (after(&image, OWN), after(&image, FROM)),
-                (own, former),
+                (after(&image, TAG_PREFIX), after(&image, FROM)),
+                (own, previous),
                 "{tag}"
             );
         }
@@ -495,9 +498,9 @@ mod tests {
 
     #[test]
     fn the_authorities_are_there_before_the_archive_is_asked() {
-        let recipe = include_str!("Dockerfile.hbs");
-        let authorities = recipe.find("ca-certificates");
-        let archive = recipe.find("https://apt-archive.");
+        let dockerfile = include_str!("Dockerfile.hbs");
+        let authorities = dockerfile.find("ca-certificates");
+        let archive = dockerfile.find("https://apt-archive.");
         assert!(authorities.is_some() && authorities < archive);
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! In: their texts, as the settings record them. Out: what to type on the primary.
 
-use crate::component::{Detailed, Leftover};
+use crate::component::{Leftover, NamedValue};
 use crate::product::postgres::common::in_sql;
 
 /// For servers with one primary.
@@ -10,25 +10,25 @@ pub(in crate::product) const LEFTOVERS: &[Leftover] = &[
     Leftover {
         option: "database",
         has_data: true,
-        told: database,
+        advice: database,
     },
     Leftover {
         option: "user",
         has_data: false,
-        told: user,
+        advice: user,
     },
 ];
 
-fn database(gone: &str, _described: &[&str]) -> String {
-    let name = Detailed::parse(gone).name;
+fn database(removed: &str, _described: &[&str]) -> String {
+    let name = NamedValue::parse(removed).name;
     format!(
         "{name} is kept with its data; if you no longer need it, drop it with `psql -d postgres -c 'DROP DATABASE {}'` on the primary",
         in_sql(name)
     )
 }
 
-fn user(gone: &str, _described: &[&str]) -> String {
-    let Detailed { name, details } = Detailed::parse(gone);
+fn user(removed: &str, _described: &[&str]) -> String {
+    let NamedValue { name, details } = NamedValue::parse(removed);
     let loses = match details.contains(&"group") {
         true => "its described privileges",
         false => "its login and its described privileges",

@@ -54,7 +54,7 @@ pub use name::{SchemaName, SqlName};
 pub(in crate::product) use options::with_servers;
 pub(in crate::product) use server::numbered;
 pub(in crate::product) use server::variables_of;
-pub(in crate::product) use server::{Contents, FOR_MONITORING, Promises, Server};
+pub(in crate::product) use server::{Contents, ExternalGuarantees, FOR_MONITORING, Server};
 pub use settings::{ParameterName, ParameterValue, ServerParameter};
 pub(in crate::product) use sizes::{SizeOptions, Sizes};
 pub(in crate::product) use source::Source;
@@ -84,7 +84,7 @@ pub(in crate::product) const UPGRADE: Upgrade = Upgrade {
 /// ```
 pub trait Postgres: ComponentRef {
     /// The scheme that keeps PostgreSQL available.
-    const SCHEME: Scheme;
+    const SCHEME: HaMode;
 
     /// The member that currently takes writes, through the entry point in front.
     fn primary(&self) -> SqlEndpoint {
@@ -122,7 +122,7 @@ pub(in crate::product) const REFERENCE: ValueDoc = ValueDoc {
 
 /// How PostgreSQL is kept available.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Scheme {
+pub enum HaMode {
     /// Members elect their primary, and each reports its role over HTTP.
     Elected,
     /// The description names the primary.
@@ -144,12 +144,12 @@ pub(in crate::product) const REST: &str = "rest";
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PostgresRef {
     name: Name,
-    scheme: Scheme,
+    scheme: HaMode,
 }
 
 impl PostgresRef {
     /// The scheme that keeps it available.
-    pub fn scheme(&self) -> Scheme {
+    pub fn scheme(&self) -> HaMode {
         self.scheme
     }
 
@@ -172,8 +172,8 @@ impl PostgresRef {
     /// roles.
     pub(crate) fn roles(&self) -> Option<EndpointRef> {
         match self.scheme {
-            Scheme::Elected => Some(EndpointRef::new(self, REST)),
-            Scheme::Declared | Scheme::Managed => None,
+            HaMode::Elected => Some(EndpointRef::new(self, REST)),
+            HaMode::Declared | HaMode::Managed => None,
         }
     }
 }

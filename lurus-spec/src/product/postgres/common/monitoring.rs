@@ -33,7 +33,7 @@ pub(in crate::product) fn exporters(
 
 pub(in crate::product) fn metrics(servers: &Name, exporter: &Name) -> Metrics {
     Metrics {
-        beside: Some(servers.clone()),
+        sidecar_of: Some(servers.clone()),
         ..Metrics::new(
             exporter,
             exporter,
@@ -198,7 +198,7 @@ pub(in crate::product) fn rules(job: &Name) -> RuleGroup {
     let lag = one("pg_replication_lag_seconds", "");
     let replica = one("pg_replication_is_replica", "");
     let used = one("pg_stat_activity_count", ",datname=\"d\",state=\"idle\"");
-    let most = one("pg_settings_max_connections", ",server=\"x\"");
+    let max = one("pg_settings_max_connections", ",server=\"x\"");
     let deadlocks = one("pg_stat_database_deadlocks", ",datid=\"1\",datname=\"d\"");
     let longest = |state: &str| {
         let labels = format!(",datname=\"d\",state=\"{state}\"");
@@ -265,8 +265,8 @@ pub(in crate::product) fn rules(job: &Name) -> RuleGroup {
                 "At the limit, new connections are refused. Look for idle transactions and pools that are too large before raising \
                  `.max_connections(…)`.",
             )
-            .fires(&[(&used, "190x60"), (&most, "200x60")], ONE)
-            .silent(&[(&used, "20x60"), (&most, "200x60")]),
+            .fires(&[(&used, "190x60"), (&max, "200x60")], ONE)
+            .silent(&[(&used, "20x60"), (&max, "200x60")]),
         )
         .alert(
             Alert::new(

@@ -26,11 +26,11 @@ literal! {
 }
 
 /// The longest name that PostgreSQL keeps (`NAMEDATALEN` − 1); PostgreSQL silently truncates longer ones.
-const LONGEST: usize = 63;
+const MAX_LENGTH: usize = 63;
 
 /// Keywords of `pg_hba.conf`, databases and roles of PostgreSQL, the roles that every cluster has, and the temporary database that
 /// `restore --database` and `copy` drop.
-const TAKEN: [&str; 16] = [
+const RESERVED_NAMES: [&str; 16] = [
     "_restore_incoming",
     "all",
     "monitor",
@@ -73,19 +73,19 @@ pub(in crate::product) fn as_part(name: &str, between: char) -> String {
 }
 
 /// Why a text is not a name; `None` if it is one.
-fn wrong(text: &str, example: &str) -> Option<String> {
+fn validation_error(text: &str, example: &str) -> Option<String> {
     let fits = |c: char| c.is_ascii_alphanumeric() || matches!(c, '_' | '-' | '.' | '@');
     let begins = text.starts_with(|c: char| c.is_ascii_alphanumeric() || c == '_');
-    (!begins || !text.chars().all(fits) || text.len() > LONGEST).then(|| {
+    (!begins || !text.chars().all(fits) || text.len() > MAX_LENGTH).then(|| {
         format!(
-            "write at most {LONGEST} letters, digits, `_`, `-`, `.` and `@`, and begin with a letter, a digit or `_`, as in `{example}`"
+            "write at most {MAX_LENGTH} letters, digits, `_`, `-`, `.` and `@`, and begin with a letter, a digit or `_`, as in `{example}`"
         )
     })
 }
 
 fn check_schema_name(text: &str) -> Result<(), LiteralError> {
     let refuse = |why: String| Err(LiteralError::not_a("the name of a schema", text, why));
-    if let Some(why) = wrong(text, "reports") {
+    if let Some(why) = validation_error(text, "reports") {
         return refuse(why);
     }
     // The last one has the function by which poolers look up passwords.
@@ -105,7 +105,7 @@ fn check_sql_name(text: &str) -> Result<(), LiteralError> {
             why,
         ))
     };
-    if let Some(why) = wrong(text, "lurus_billing") {
+    if let Some(why) = validation_error(text, "lurus_billing") {
         return refuse(why);
     }
     if text.starts_with("pg_") {
@@ -118,7 +118,7 @@ fn check_sql_name(text: &str) -> Result<(), LiteralError> {
             "names that begin with `pg_` belong to the server; {instead}"
         ));
     }
-    if TAKEN.contains(&text.to_ascii_lowercase().as_str()) {
+    if RESERVED_NAMES.contains(&text.to_ascii_lowercase().as_str()) {
         return refuse(
             "this name is reserved for PostgreSQL, `pg_hba.conf` or related components; write a name such as `lurus_billing`"
                 .to_owned(),

@@ -49,7 +49,7 @@ pub(super) fn keys(contents: &Contents<'_>, databases: Databases) -> Option<Node
         (key, true)
     });
     match databases {
-        Databases::Own | Databases::Finished => Some(map(keys)),
+        Databases::CreatedByMember | Databases::Finished => Some(map(keys)),
         Databases::Received => None,
     }
 }
@@ -62,7 +62,7 @@ pub(in crate::product) fn key_costs(contents: &Contents<'_>, databases: Database
         cost,
     };
     let (rename, chinese) = match databases {
-        Databases::Own => (
+        Databases::CreatedByMember => (
             "to keep its data under the new name, stop its applications, run `psql -d postgres -c 'ALTER DATABASE OLD RENAME TO NEW'` on the primary, and deploy the new files immediately",
             "如需以新名称保留数据：先停止应用程序，在主库上执行 `psql -d postgres -c 'ALTER DATABASE OLD RENAME TO NEW'`，并立即部署新文件",
         ),
@@ -109,7 +109,7 @@ pub(in crate::product) fn key_costs(contents: &Contents<'_>, databases: Database
 #[derive(Clone, Copy, Debug)]
 pub(in crate::product) enum Databases {
     /// The scripts do both.
-    Own,
+    CreatedByMember,
     /// Something else creates them, and lets a pooler look up passwords there. The scripts do the rest.
     Finished,
     /// As before, and other servers send everything that is in them, except the privileges on new schemas.

@@ -12,7 +12,7 @@ use crate::literal::{Duration, Size};
 use crate::plan::{similar_time_zone, time_zones};
 use crate::report::nearest;
 
-pub(in crate::product) use risks::{Place, risk};
+pub(in crate::product) use risks::{Applicability, risk};
 
 /// Sorted by name. A parameter has several rows if the major versions differ in it.
 static PARAMETERS: LazyLock<Vec<Parameter>> = LazyLock::new(|| {
@@ -25,7 +25,7 @@ const OLDER_ZONES: &str = include_str!("parameters/time_zones.txt");
 
 /// Pairs of names that are not alike, but where one is often meant by the other: old and new names, and those that only
 /// a transaction has.
-const MEANT: [(&str, &str); 8] = [
+const COMMON_MIXUPS: [(&str, &str); 8] = [
     ("force_parallel_mode", "debug_parallel_query"),
     ("sort_mem", "work_mem"),
     ("ssl_ecdh_curve", "ssl_groups"),
@@ -82,7 +82,9 @@ pub(in crate::product) fn read_at_start() -> impl Iterator<Item = &'static str> 
 
 /// The parameter that an unknown name may have meant.
 pub(in crate::product) fn similar(name: &str, major: u64) -> Option<&'static str> {
-    let pairs = MEANT.into_iter().flat_map(|(a, b)| [(a, b), (b, a)]);
+    let pairs = COMMON_MIXUPS
+        .into_iter()
+        .flat_map(|(a, b)| [(a, b), (b, a)]);
     let mut pairs = pairs.filter(|(typed, _)| typed.eq_ignore_ascii_case(name));
     if let Some(meant) = pairs.find_map(|(_, meant)| find(meant, major)) {
         return Some(meant.name);
@@ -267,9 +269,9 @@ impl Parameter {
         } else {
             return Ok(());
         };
-        let mut why = format!("`{value}` is {why} `{}`", self.shown(bound));
+        let mut why = format!("`{value}` is {why} `{}`", self.format_value(bound));
         if unit.is_empty() && !self.unit.is_empty() {
-            why += &format!("; without a unit, 1 means `{}`", self.shown(1.0));
+            why += &format!("; without a unit, 1 means `{}`", self.format_value(1.0));
         }
         Err(why)
     }
@@ -317,7 +319,7 @@ impl Parameter {
     }
 
     /// A number of `unit` as an author would write it: in the largest unit that needs no fraction.
-    fn shown(&self, number: f64) -> String {
+    fn format_value(&self, number: f64) -> String {
         let total = number * self.step();
         let mut units = self.units().iter();
         match units.find(|(_, size, _)| total > 0.0 && total % size == 0.0) {

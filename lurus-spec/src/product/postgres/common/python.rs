@@ -32,7 +32,7 @@ pub(super) fn is_unlocked(inventory: &Inventory, release: &str) -> bool {
 
 /// The list for this release of Patroni, with a line for each package.
 pub(super) fn requirements(inventory: &Inventory, release: &str) -> Vec<String> {
-    let line = |package: &Package<'_>| package.words.join(" ");
+    let line = |package: &Package<'_>| package.args.join(" ");
     match inventory.patroni_requirements {
         Some(text) => packages(text)
             .iter()
@@ -59,7 +59,7 @@ pub(in crate::product::postgres) fn release(image: &Image) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::product::postgres::common::python_check::mistake;
+    use crate::product::postgres::common::python_check::first_error;
 
     const LIST: &str = include_str!("python/requirements.txt");
 
@@ -71,7 +71,7 @@ mod tests {
                 .chain(&*RELEASES)
                 .all(Package::is_locked)
         );
-        assert!(mistake(&packages(&LIST.replace('\n', "\r\n")), "4.1.6").is_none());
+        assert!(first_error(&packages(&LIST.replace('\n', "\r\n")), "4.1.6").is_none());
     }
 
     #[test]
@@ -87,7 +87,7 @@ mod tests {
             (LIST.repeat(3), "too long"),
             ("\\\n".to_owned(), "lacks patroni"),
         ] {
-            let found = mistake(&packages(&list), "4.1.6").expect(title).title;
+            let found = first_error(&packages(&list), "4.1.6").expect(title).title;
             assert!(found.contains(title), "{found}");
         }
     }

@@ -10,7 +10,7 @@ use crate::product::postgres::common::python::{PATRONI, known, release};
 use crate::report::{Diagnostic, Origin, Report};
 
 /// A Dockerfile has no longer lines, and the list is one argument of a shell.
-const MOST_BYTES: usize = 64_000;
+const MAX_BYTES: usize = 64_000;
 
 pub(in crate::product::postgres) const LOCKED: Rule = Rule {
     code: "L0806",
@@ -28,7 +28,7 @@ The finding prints the command that writes it.",
 fn locked(plan: &Plan, report: &mut Report) {
     let inventory = &plan.inventory;
     let builds = plan.workloads.iter().filter_map(|it| it.build.as_ref());
-    let with_patroni = builds.filter(|build| build.recipe.contains("/opt/patroni"));
+    let with_patroni = builds.filter(|build| build.dockerfile.contains("/opt/patroni"));
     let bases = BTreeSet::from_iter(with_patroni.flat_map(Build::bases));
     for base in [&POSTGRES, &CITUS] {
         let is_used = inventory
@@ -41,7 +41,7 @@ fn locked(plan: &Plan, report: &mut Report) {
             continue;
         };
         let finding = match inventory.patroni_requirements {
-            Some(text) => mistake(&packages(text), &release),
+            Some(text) => first_error(&packages(text), &release),
             None => known(&release).is_none().then(|| {
                 LOCKED
                     .warning(format!("Patroni {release} is installed without a hash"))
@@ -59,7 +59,7 @@ fn locked(plan: &Plan, report: &mut Report) {
 }
 
 /// Only the first, because one command fixes all.
-pub(super) fn mistake(packages: &[Package<'_>], release: &str) -> Option<Diagnostic> {
+pub(super) fn first_error(packages: &[Package<'_>], release: &str) -> Option<Diagnostic> {
     let error = |what: &str, origin: Origin, label: &'static str| {
         Some(
             LOCKED
@@ -73,8 +73,8 @@ pub(super) fn mistake(packages: &[Package<'_>], release: &str) -> Option<Diagnos
         let label = "expected `NAME==VERSION --hash=sha256:…`";
         return error("has an entry that is not locked", package.origin(), label);
     }
-    let words = packages.iter().flat_map(|package| &package.words);
-    if words.map(|word| word.len() + 1).sum::<usize>() > MOST_BYTES {
+    let words = packages.iter().flat_map(|package| &package.args);
+    if words.map(|word| word.len() + 1).sum::<usize>() > MAX_BYTES {
         return error("is too long", start, "more than 64,000 bytes");
     }
     if let Some(name) = [PATRONI, "setuptools"]

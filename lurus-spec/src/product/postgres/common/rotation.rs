@@ -22,7 +22,11 @@ pub(in crate::product) struct Servers {
 
 impl Servers {
     /// The steps for a password that only the members use.
-    pub(in crate::product) fn own(&self, secret: SecretName, variable: &str) -> Rotation {
+    pub(in crate::product) fn internal_rotation(
+        &self,
+        secret: SecretName,
+        variable: &str,
+    ) -> Rotation {
         let explains = Words::new(
             "Members accept both the old and the new password from each other until all have the new one.",
             "在所有成员换用新密码之前，成员之间新旧密码均可使用。",
@@ -30,7 +34,7 @@ impl Servers {
         Rotation {
             secret,
             explains: self.explained(&explains),
-            turns: vec![self.told(variable), self.recreated()],
+            steps: vec![self.set_password_step(variable), self.recreated()],
         }
     }
 
@@ -44,8 +48,8 @@ impl Servers {
         Rotation {
             secret,
             explains: self.explained(explains),
-            turns: vec![
-                self.told(variable),
+            steps: vec![
+                self.set_password_step(variable),
                 RotationStep::RecreateClients,
                 self.recreated(),
             ],
@@ -61,7 +65,7 @@ impl Servers {
         Rotation {
             secret,
             explains: self.explained(explains),
-            turns: vec![self.recreated()],
+            steps: vec![self.recreated()],
         }
     }
 
@@ -71,9 +75,9 @@ impl Servers {
         Words::new(both(Language::English), chinese)
     }
 
-    fn told(&self, variable: &str) -> RotationStep {
+    fn set_password_step(&self, variable: &str) -> RotationStep {
         let script = format!("{}/tell.sh", self.mount);
-        RotationStep::Tell {
+        RotationStep::Exec {
             says: Words::new("Set the new password in PostgreSQL", "让数据库接受新密码"),
             members: self.members.clone(),
             command: vec!["sh".to_owned(), script, variable.to_owned()],

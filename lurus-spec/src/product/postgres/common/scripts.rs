@@ -9,7 +9,7 @@ use serde::Serialize;
 use crate::component::Lowering;
 use crate::literal::{Duration, Name};
 use crate::localization::Words;
-use crate::plan::{Body, Comparison, ConfigFile, Cost, Symbol, Text, Tls};
+use crate::plan::{Body, ConfigFile, Cost, DriftCheck, Symbol, Text, Tls};
 use crate::product::postgres::common::owners::{self, Databases};
 use crate::product::postgres::common::server::{FOR_MONITORING, Lookup};
 use crate::product::postgres::common::{Contents, Locale, SqlDatabase, SqlUser, archive};
@@ -18,7 +18,7 @@ use crate::yaml::{Node, map, seq};
 
 /// What a scheme says of its members.
 #[derive(Debug)]
-pub(in crate::product) struct Particulars {
+pub(in crate::product) struct MemberOptions {
     /// Where a member reports its role and the settings that all members share; `None` where the description has them.
     pub(in crate::product) rest: Option<String>,
     /// The roles with which members log in to each other and to themselves, with the variables of their passwords.
@@ -61,7 +61,7 @@ pub(in crate::product) struct RoleLogin {
 
 /// Values for `cluster.sql.hbs`.
 #[derive(Debug, Default, Serialize)]
-pub(in crate::product) struct InCluster {
+pub(in crate::product) struct ClusterSql {
     /// Whether a database has a locale.
     locales: bool,
     /// The query of `attributes.sql`. One more mounted file would restart the members.
@@ -70,14 +70,14 @@ pub(in crate::product) struct InCluster {
 
 /// Values for `database.sql.hbs`.
 #[derive(Debug, Default, Serialize)]
-pub(in crate::product) struct InDatabase {
+pub(in crate::product) struct DatabaseSql {
     /// The statements that let a pooler look up passwords, as PostgreSQL's `format` takes them.
     lookup: String,
     /// The query of `privileges.sql`.
     privileges: &'static str,
 }
 
-impl InDatabase {
+impl DatabaseSql {
     fn new() -> Self {
         let lookup = Lookup {
             database: String::new(),
@@ -95,7 +95,7 @@ impl InDatabase {
 /// The files, for the folder that has the other configuration of a member.
 pub(in crate::product) fn files(
     contents: &Contents<'_>,
-    particulars: Particulars,
+    particulars: MemberOptions,
     lowering: &Lowering<'_>,
 ) -> Vec<ConfigFile> {
     let members = particulars.members.iter();
@@ -110,7 +110,7 @@ pub(in crate::product) fn files(
         synchronous: particulars.synchronous.clone(),
         lock_queue_timeout: particulars.lock_queue_timeout.as_millis(),
         authority: state.is_used().then_some(Tls::AUTHORITY),
-        is_sharded: !matches!(particulars.databases, Databases::Own),
+        is_sharded: !matches!(particulars.databases, Databases::CreatedByMember),
         address: Symbol::OwnAddress.token(),
         rest: particulars.rest.clone().unwrap_or_default(),
         logins: logins
@@ -126,7 +126,7 @@ pub(in crate::product) fn files(
         member.push_str(archive::FETCH);
     }
     let settings = particulars.settings.is_some();
-    let is_copied = matches!(particulars.databases, Databases::Own);
+    let is_copied = matches!(particulars.databases, Databases::CreatedByMember);
     let described = described(contents, particulars, lowering);
     let sh = |name: &'static str, text: &str, cost| {
         ConfigFile::new(name, Body::Lines(text.into()), cost)
@@ -139,13 +139,13 @@ pub(in crate::product) fn files(
         .iter()
         .any(|set| set.value.locale.is_some());
     let in_cluster = include_str!("files/cluster.sql.hbs");
-    let values = InCluster {
+    let values = ClusterSql {
         locales,
         attributes: include_str!("files/attributes.sql").trim_end(),
     };
     let in_cluster = template::render("cluster.sql", in_cluster, &values);
     let in_database = include_str!("files/database.sql.hbs");
-    let in_database = template::render("database.sql", in_database, &InDatabase::new());
+    let in_database = template::render("database.sql", in_database, &DatabaseSql::new());
     let settings = settings.then(|| sql("settings.sql", include_str!("files/settings.sql")));
     let files = vec![
         sh(
@@ -192,7 +192,7 @@ pub(in crate::product) fn lock_report(mount: &str) -> Vec<Text> {
 }
 
 /// What the server should have, as the queries read it.
-fn described(contents: &Contents<'_>, particulars: Particulars, lowering: &Lowering<'_>) -> Node {
+fn described(contents: &Contents<'_>, particulars: MemberOptions, lowering: &Lowering<'_>) -> Node {
     let pooler = contents.pooler(lowering).map(|login| login.user.as_str());
     let application = contents.user(&contents.role);
     let application = application.map_or_else(|| role(contents.role.as_str()), of_user);
@@ -215,7 +215,9 @@ fn described(contents: &Contents<'_>, particulars: Particulars, lowering: &Lower
     let databases = contents.databases.iter().map(|set| {
         let database = &set.value;
         match particulars.databases {
-            Databases::Own => of_database(contents, database).with_some("pooler", pooler),
+            Databases::CreatedByMember => {
+                of_database(contents, database).with_some("pooler", pooler)
+            }
             Databases::Finished => of_database(contents, database).with("elsewhere", true),
             Databases::Received => of_database(contents, database)
                 .with("elsewhere", true)
@@ -282,8 +284,10 @@ fn of_database(contents: &Contents<'_>, database: &SqlDatabase) -> Node {
     });
     let extensions = database.extensions.iter().map(|set| set.value.to_string());
     let publications = database.publications.iter();
-    let publications = publications
-        .map(|own| map([("name", own.name.as_str())]).with("has_all_tables", own.has_all_tables));
+    let publications = publications.map(|publication| {
+        map([("name", publication.name.as_str())])
+            .with("has_all_tables", publication.has_all_tables)
+    });
     let locale = database.locale.as_ref().map(|set| &set.value);
     let encoding = database.encoding.as_ref().map(ToString::to_string);
     map([
@@ -306,8 +310,8 @@ pub(in crate::product) fn comparisons(
     what: Words,
     members: Vec<Name>,
     mount: &str,
-) -> Vec<Comparison> {
-    let of = |what, members, script: &[&str]| Comparison {
+) -> Vec<DriftCheck> {
+    let of = |what, members, script: &[&str]| DriftCheck {
         what,
         members,
         command: ["sh"]
@@ -324,7 +328,7 @@ pub(in crate::product) fn comparisons(
         let script = format!("{mount}/own.sh");
         of(what, vec![member.clone()], &[&script, member.as_str()])
     });
-    let own: Vec<Comparison> = own.collect();
+    let own: Vec<DriftCheck> = own.collect();
     let differences = of(what, members, &[&format!("{mount}/differences.sh")]);
     [differences].into_iter().chain(own).collect()
 }

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::Serialize;
 
 use crate::component::{
-    Endpoint, Login, Lowering, Reach, Right, SecretDeclaration, Site, Transport,
+    Endpoint, Login, Lowering, Privilege, Reach, SecretDeclaration, Site, Transport,
 };
 use crate::literal::{EnvName, Name, SecretName};
 use crate::localization::Words;
@@ -18,7 +18,7 @@ use crate::plan::{ClientAccess, Symbol, Text, checked};
 use crate::product::postgres::common::image::Base;
 use crate::product::postgres::common::name::as_part;
 use crate::product::postgres::common::{
-    PRIMARY, PostgresRef, REPLICA, SQL, Scheme, ServerParameter, SizeOptions, SqlDatabase, SqlName,
+    HaMode, PRIMARY, PostgresRef, REPLICA, SQL, ServerParameter, SizeOptions, SqlDatabase, SqlName,
     SqlUser,
 };
 use crate::template;
@@ -47,7 +47,7 @@ pub(in crate::product) struct Server<'a> {
     /// Every call of `.role(…)`.
     pub(in crate::product) roles: &'a [Setting<SqlName>],
     pub(in crate::product) parameters: &'a [Setting<ServerParameter>],
-    pub(in crate::product) scheme: Scheme,
+    pub(in crate::product) scheme: HaMode,
     /// Whether a commit is confirmed only after a second member has it.
     pub(in crate::product) synchronous: bool,
     /// Where its image comes from, unless somebody outside runs it. The name is that of the image in the inventory.
@@ -67,7 +67,7 @@ pub(in crate::product) struct Lookup {
 
 /// Guarantees for programs outside the cluster.
 #[derive(Debug, Default)]
-pub(in crate::product) struct Promises {
+pub(in crate::product) struct ExternalGuarantees {
     /// Whether a commit is confirmed only after a second member has it.
     pub(in crate::product) synchronous: bool,
     /// The command that prints Patroni's list of roles, run inside the member with this name. `None` if each member
@@ -157,7 +157,7 @@ impl Contents<'_> {
     }
 
     /// The databases that the access list opens to a user. Those that it creates are not known here.
-    fn reached_by(&self, user: &SqlName) -> String {
+    fn databases_for(&self, user: &SqlName) -> String {
         match self.user(user) {
             Some(user) if user.creates_databases => "all".to_owned(),
             _ => self.used_by(user).join(","),
@@ -179,7 +179,7 @@ impl Contents<'_> {
         };
         let users = || self.others().map(|other| &other.name);
         let mut earlier = users().take_while(|other| *other != user);
-        let name = match earlier.any(|other| are_alike(other, user, longest)) {
+        let name = match earlier.any(|other| are_similar(other, user, longest)) {
             false => part(user),
             true => {
                 let mut known = BTreeSet::new();
@@ -329,11 +329,11 @@ impl Contents<'_> {
     ) -> Vec<String> {
         let databases = self.databases().join(",");
         let pooler = self.pooler(lowering).map(|login| &login.user);
-        let mut roles = vec![(self.reached_by(&self.role), self.role())];
+        let mut roles = vec![(self.databases_for(&self.role), self.role())];
         roles.extend(pooler.map(|role| (databases.clone(), role.clone())));
         let first = roles.len();
         for user in self.others() {
-            let used = self.reached_by(&user.name);
+            let used = self.databases_for(&user.name);
             match roles[first..].iter_mut().find(|(same, _)| *same == used) {
                 Some((_, names)) => *names += &format!(",{}", user.name),
                 None => roles.push((used, user.name.to_string())),
@@ -376,7 +376,7 @@ impl Contents<'_> {
         &self,
         postgres: &PostgresRef,
         lowering: &Lowering<'_>,
-        promises: Promises,
+        promises: ExternalGuarantees,
     ) -> Option<ClientAccess> {
         let name = &self.meta.name.value;
         let state = lowering.site.encryption(name);
@@ -427,8 +427,8 @@ impl Contents<'_> {
     /// The login of the connection pooler. A check refuses more than one.
     pub(in crate::product) fn pooler<'l>(&self, lowering: &Lowering<'l>) -> Option<&'l Login> {
         let mut accounts = lowering.accounts(&self.meta.name.value).into_iter();
-        let pooler = accounts.find(|account| match account.right {
-            Right::Passwords => true,
+        let pooler = accounts.find(|account| match account.privilege {
+            Privilege::Passwords => true,
         });
         pooler.map(|account| &account.login)
     }
@@ -447,14 +447,16 @@ pub(in crate::product) fn variables_of<'u>(
 }
 
 /// Whether two names differ only in case and punctuation, as far as this many characters.
-fn are_alike(one: &SqlName, other: &SqlName, longest: usize) -> bool {
-    fn plain(name: &SqlName) -> impl Iterator<Item = u8> {
+fn are_similar(one: &SqlName, other: &SqlName, longest: usize) -> bool {
+    fn normalize(name: &SqlName) -> impl Iterator<Item = u8> {
         name.as_str().bytes().map(|byte| match byte {
             letter if letter.is_ascii_alphanumeric() => letter.to_ascii_lowercase(),
             _ => b'-',
         })
     }
-    plain(one).take(longest).eq(plain(other).take(longest))
+    normalize(one)
+        .take(longest)
+        .eq(normalize(other).take(longest))
 }
 
 /// Names of which each is there once. The first of several equal ones stays as it is, so that a new user at the end changes nothing for
@@ -473,8 +475,8 @@ pub(in crate::product) fn numbered(
         }
         let with = |number: u32| {
             let end = format!("{between}{number}");
-            let most = longest.saturating_sub(end.len()).min(name.len());
-            format!("{}{end}", &name[..most])
+            let max = longest.saturating_sub(end.len()).min(name.len());
+            format!("{}{end}", &name[..max])
         };
         let free = (2..).map(with).find(|name| !taken.contains(name));
         let free = free.unwrap_or_else(|| name.clone());

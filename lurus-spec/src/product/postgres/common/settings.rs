@@ -90,7 +90,7 @@ impl ServerParameter {
 
     /// What sets it instead; `None` if an author may.
     pub(in crate::product) fn set_by(&self) -> Option<&'static str> {
-        let mut own = OWN.iter();
+        let mut own = MANAGED.iter();
         own.find(|(name, _)| self.is(name)).map(|(_, by)| *by)
     }
 
@@ -142,7 +142,7 @@ impl fmt::Display for ServerParameter {
 
 /// The parameters that an author may set in the file of a Patroni member, and that a server reads only when it starts.
 pub(in crate::product) fn read_at_start() -> impl Iterator<Item = &'static str> {
-    let is_own = |name: &str| SHARED.contains(&name) || OWN.iter().any(|(own, _)| *own == name);
+    let is_own = |name: &str| SHARED.contains(&name) || MANAGED.iter().any(|(own, _)| *own == name);
     parameters::read_at_start().filter(move |name| !is_own(name))
 }
 
@@ -159,7 +159,7 @@ const SHARED: [&str; 9] = [
 ];
 
 /// Parameters that follow from the description, or without which members do not work, and what to do instead of setting them.
-const OWN: &[(&str, &str)] = &[
+const MANAGED: &[(&str, &str)] = &[
     ("archive_cleanup_command", MEMBERS),
     ("archive_command", BACKUPS),
     ("archive_library", BACKUPS),
@@ -363,12 +363,12 @@ mod tests {
             .extension("hstore")
             .extension("timescaledb");
         let databases = [Setting::new(database, Origin::caller())];
-        let own = [parameter(
+        let parameters = [parameter(
             "Shared_Preload_Libraries",
             "auto_explain, pg_stat_statements",
         )];
         assert_eq!(
-            libraries(&databases, &own, true).as_deref(),
+            libraries(&databases, &parameters, true).as_deref(),
             Some("timescaledb,pg_stat_statements,auto_explain")
         );
         assert_eq!(libraries(&[], &[], true).unwrap(), "pg_stat_statements");
@@ -398,13 +398,13 @@ mod tests {
     fn a_value_reaches_the_file_as_it_is() {
         assert_eq!(line("search_path", r"a\b'c"), r"search_path = 'a\\b''c'");
         let defaults = crate::yaml::map([("work_mem", "8MB"), ("wal_compression", "lz4")]);
-        let own = [
+        let parameters = [
             parameter("WORK_MEM", "16MB"),
             parameter("log_file_mode", "0640"),
             parameter("effective_io_concurrency", "200"),
             parameter("max_worker_processes", "16"),
         ];
-        let chosen = chosen(defaults, &own, false).to_yaml();
+        let chosen = chosen(defaults, &parameters, false).to_yaml();
         assert_eq!(
             chosen,
             "work_mem: \"16MB\"\nwal_compression: lz4\nlog_file_mode: \"0640\"\neffective_io_concurrency: 200\n"

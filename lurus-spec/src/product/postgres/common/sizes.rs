@@ -5,8 +5,8 @@
 use crate::component::Site;
 use crate::literal::{Duration, Size};
 use crate::model::{Meta, Setting};
-use crate::plan::{Derived, Stop, Workload};
-use crate::product::common::sizing::{HostShare, Smallest};
+use crate::plan::{DerivedValue, Stop, Workload};
+use crate::product::common::sizing::{HostShare, MinHostSize};
 use crate::product::postgres::common::ServerParameter;
 
 /// The sizes unless the description says more, and the most that a share takes of a developer's machine.
@@ -47,8 +47,8 @@ pub(in crate::product) struct Sizes {
     /// How long the checkpoint at a shutdown may take.
     checkpoint: Duration,
     /// Server parameters, without those that the author wrote.
-    pub(in crate::product) parameters: Vec<Derived>,
-    others: Vec<Derived>,
+    pub(in crate::product) parameters: Vec<DerivedValue>,
+    others: Vec<DerivedValue>,
 }
 
 impl SizeOptions<'_> {
@@ -88,19 +88,19 @@ impl SizeOptions<'_> {
             parameters: Vec::new(),
             others: Vec::new(),
         };
-        if let Some(hosts) = Smallest::of(self.meta, site) {
+        if let Some(hosts) = MinHostSize::of(self.meta, site) {
             if let Some(share) = self.memory_share {
-                self.take_memory(&mut sizes, &hosts, share, site.is_production());
+                self.apply_memory_share(&mut sizes, &hosts, share, site.is_production());
                 sizes.tune_memory();
                 sizes.tune_processes(match site.is_production() {
                     true => hosts.cores,
                     false => hosts.cores.min(LOCAL_CORES),
                 });
-                if hosts.has_solid_state_disks {
-                    sizes.tune_solid_state_disks();
+                if hosts.has_ssd {
+                    sizes.tune_for_ssd();
                 }
             }
-            self.take_disk(&mut sizes, &hosts, site.is_production());
+            self.apply_disk_share(&mut sizes, &hosts, site.is_production());
         }
         self.fit_shared_memory(&mut sizes);
         let is_written = |key| self.parameters.iter().any(|set| set.value.is(key));
@@ -108,16 +108,16 @@ impl SizeOptions<'_> {
         sizes
     }
 
-    fn take_memory(
+    fn apply_memory_share(
         &self,
         sizes: &mut Sizes,
-        hosts: &Smallest<'_>,
+        hosts: &MinHostSize<'_>,
         share: &Setting<HostShare>,
         is_production: bool,
     ) {
         let (memory, mut why) = match &self.meta.memory {
             Some(set) => (set.value, "written with `.memory(…)`".to_owned()),
-            None => at_least(hosts.memory(&share.value), MEMORY),
+            None => clamp_min(hosts.memory(&share.value), MEMORY),
         };
         sizes.is_reduced = !is_production && self.meta.memory.is_none() && memory > MEMORY;
         sizes.memory = memory;
@@ -134,10 +134,10 @@ impl SizeOptions<'_> {
         }
     }
 
-    fn take_disk(&self, sizes: &mut Sizes, hosts: &Smallest<'_>, is_production: bool) {
+    fn apply_disk_share(&self, sizes: &mut Sizes, hosts: &MinHostSize<'_>, is_production: bool) {
         let (mut disk, mut why) = match (self.disk, self.disk_share) {
             (Some(set), _) => (set.value, "written with `.disk(…)`".to_owned()),
-            (None, Some(share)) => at_least(hosts.disk(&share.value), LEAST_DISK),
+            (None, Some(share)) => clamp_min(hosts.disk(&share.value), MIN_DISK),
             (None, None) => return,
         };
         if !is_production && disk > DISK {
@@ -150,26 +150,26 @@ impl SizeOptions<'_> {
 
     /// A parallel index build keeps all of `maintenance_work_mem` there.
     fn fit_shared_memory(&self, sizes: &mut Sizes) {
-        let mut written = self.parameters.iter().map(|set| &set.value);
-        let written = written.rfind(|own| own.is("maintenance_work_mem"));
-        let Some(size) = written.and_then(ServerParameter::size) else {
+        let mut configured = self.parameters.iter().map(|set| &set.value);
+        let configured = configured.rfind(|parameter| parameter.is("maintenance_work_mem"));
+        let Some(size) = configured.and_then(ServerParameter::size) else {
             return;
         };
         let needed = size.saturating_add(Size::mib(256)).in_whole_mib();
         if size >= sizes.shared_memory {
             sizes.shared_memory = needed;
-            sizes.others.retain(|own| own.key != "shm_size");
+            sizes.others.retain(|parameter| parameter.key != "shm_size");
             sizes.explain("shm_size", needed, "`maintenance_work_mem` and 256MiB", &[]);
         }
     }
 }
 
 /// Less than this has no room for the WAL.
-const LEAST_DISK: Size = Size::gib(4);
+const MIN_DISK: Size = Size::gib(4);
 
-fn at_least((size, why): (Size, String), least: Size) -> (Size, String) {
-    match size < least {
-        true => (least, format!("{why}, but at least {least}")),
+fn clamp_min((size, why): (Size, String), min: Size) -> (Size, String) {
+    match size < min {
+        true => (min, format!("{why}, but at least {min}")),
         false => (size, why),
     }
 }
@@ -184,7 +184,7 @@ impl Sizes {
     }
 
     /// Every value that follows from the inventory.
-    pub(in crate::product) fn derived(&self) -> Vec<Derived> {
+    pub(in crate::product) fn derived(&self) -> Vec<DerivedValue> {
         [&self.others[..], &self.parameters].concat()
     }
 
@@ -195,7 +195,7 @@ impl Sizes {
         why: impl Into<String>,
         from: &'static [&'static str],
     ) {
-        self.others.push(Derived::new(key, value, why, from));
+        self.others.push(DerivedValue::new(key, value, why, from));
     }
 
     /// Sets a parameter to the `divisor`-th part of the memory or the disk, within bounds in MiB.
@@ -204,17 +204,17 @@ impl Sizes {
         key: &'static str,
         of: &'static [&'static str],
         divisor: u64,
-        [least, most]: [u64; 2],
+        [min, max]: [u64; 2],
     ) {
         let (whole, name) = match of == OF_DISK {
             true => (self.disk, "disk"),
             false => (self.memory, "memory"),
         };
-        let mib = (whole.bytes() / divisor / Size::mib(1).bytes()).clamp(least, most);
-        let (least, most) = (Size::mib(least), Size::mib(most));
-        let why = format!("1/{divisor} of the {name}, from {least} to {most}");
+        let mib = (whole.bytes() / divisor / Size::mib(1).bytes()).clamp(min, max);
+        let (min, max) = (Size::mib(min), Size::mib(max));
+        let why = format!("1/{divisor} of the {name}, from {min} to {max}");
         self.parameters
-            .push(Derived::new(key, format!("{mib}MB"), why, of));
+            .push(DerivedValue::new(key, format!("{mib}MB"), why, of));
     }
 
     fn tune_memory(&mut self) {
@@ -241,7 +241,8 @@ impl Sizes {
     fn tune_processes(&mut self, cores: u32) {
         let mut set = |key, value: u32, rule: &str| {
             let why = format!("{rule}; the smallest host has {cores} cores");
-            self.parameters.push(Derived::new(key, value, why, &[]));
+            self.parameters
+                .push(DerivedValue::new(key, value, why, &[]));
         };
         let (workers, half) = (cores.min(256), (cores / 2).clamp(1, 4));
         set(
@@ -277,13 +278,14 @@ impl Sizes {
         self.explain("process-max", self.processes, why, &[]);
     }
 
-    fn tune_solid_state_disks(&mut self) {
+    fn tune_for_ssd(&mut self) {
         let why = "all hosts have `disk_kind` `ssd` or `nvme`";
         for (key, value) in [
             ("random_page_cost", "1.1"),
             ("effective_io_concurrency", "200"),
         ] {
-            self.parameters.push(Derived::new(key, value, why, &[]));
+            self.parameters
+                .push(DerivedValue::new(key, value, why, &[]));
         }
     }
 
@@ -298,6 +300,6 @@ impl Sizes {
 }
 
 /// In whole MiB, which all programs can read.
-fn part(whole: Size, divisor: u64) -> Size {
-    Size::of_bytes(whole.bytes() / divisor).in_whole_mib()
+fn part(total: Size, divisor: u64) -> Size {
+    Size::of_bytes(total.bytes() / divisor).in_whole_mib()
 }

@@ -6,14 +6,19 @@ use crate::fixture::{NODES, cluster, file, plan, target};
 use crate::literal::Name;
 use crate::plan::checked;
 use crate::product::haproxy::HaProxy;
-use crate::product::postgres::common::scripts::{InCluster, InDatabase, Member, RoleLogin};
+use crate::product::postgres::common::scripts::{ClusterSql, DatabaseSql, Member, RoleLogin};
 use crate::product::postgres::common::server::Lookup;
 use crate::product::postgres::common::{Postgres as _, SqlName, SqlUser, archive, in_sql};
 use crate::product::postgres::streaming::Streaming;
 use crate::template::check_against;
 
 /// A value as members of a group get it on a target, with its holes shown.
-pub(in crate::product) fn given(cluster: &Cluster, on: &str, group: &str, value: &Value) -> String {
+pub(in crate::product) fn resolved(
+    cluster: &Cluster,
+    on: &str,
+    group: &str,
+    value: &Value,
+) -> String {
     let checked = check(cluster).unwrap();
     let lowering = Lowering::new(checked.site, target(on), &checked.declarations);
     let text = value.resolve(&group.parse().unwrap(), &lowering);
@@ -26,16 +31,16 @@ fn the_templates_read_what_they_are_given() {
         logins: vec![RoleLogin::default()],
         ..Member::default()
     };
-    let mut mistakes = check_against(include_str!("files/member.sh.hbs"), &of_member);
+    let mut errors = check_against(include_str!("files/member.sh.hbs"), &of_member);
     let lookup = Lookup::default();
-    mistakes.extend(check_against(include_str!("user_lookup.sql.hbs"), &lookup));
+    errors.extend(check_against(include_str!("user_lookup.sql.hbs"), &lookup));
     let in_cluster = include_str!("files/cluster.sql.hbs");
-    mistakes.extend(check_against(in_cluster, &InCluster::default()));
+    errors.extend(check_against(in_cluster, &ClusterSql::default()));
     let in_database = include_str!("files/database.sql.hbs");
-    mistakes.extend(check_against(in_database, &InDatabase::default()));
+    errors.extend(check_against(in_database, &DatabaseSql::default()));
     let member = include_str!("archive/member.conf.hbs");
-    mistakes.extend(check_against(member, &archive::Member::default()));
-    assert!(mistakes.is_empty(), "{mistakes:?}");
+    errors.extend(check_against(member, &archive::Member::default()));
+    assert!(errors.is_empty(), "{errors:?}");
 }
 
 /// Citus 12 sends `DROP OWNED` to its workers, but not the `REASSIGN OWNED` before it: they would delete the tables.
@@ -103,9 +108,11 @@ fn each_member_is_asked_about_itself() {
     let comparisons = &plan.comparisons[&checked::<Name>("pg")];
     for member in ["pg-1", "pg-2", "pg-3"] {
         let script = ["sh", "/etc/postgresql/own.sh", member];
-        let mut asked = comparisons.iter().filter(|asked| asked.command == script);
-        let asked = asked.next().expect("a question for the member");
-        assert_eq!(asked.members, [checked::<Name>(member)]);
+        let mut comparison_query = comparisons
+            .iter()
+            .filter(|comparison_query| comparison_query.command == script);
+        let comparison_query = comparison_query.next().expect("a question for the member");
+        assert_eq!(comparison_query.members, [checked::<Name>(member)]);
     }
 }
 
@@ -226,7 +233,7 @@ fn names_as_they_exist_reach_every_file() {
         "{described}"
     );
     assert!(described.contains("\"replication\": true"), "{described}");
-    let said = |value| given(&cluster, "hosts", "haproxy", &value);
+    let said = |value| resolved(&cluster, "hosts", "haproxy", &value);
     let anna = said(pg.primary().user("Anna.Smith").dsn("my-app"));
     let password = "<Secret(SecretName(\"pg-user-anna-smith-password\"))>";
     assert!(

@@ -3,13 +3,15 @@
 use crate::component::{Lowering, Transport};
 use crate::literal::Name;
 use crate::model::Encryption;
-use crate::plan::{Body, ConfigFile, Cost, Encrypted, Handshake, Order, Text, Tls, Workload};
+use crate::plan::{
+    Body, ConfigFile, Cost, EncryptionState, Handshake, MemberCommand, Text, Tls, Workload,
+};
 
 /// The script that copies the certificate, and then runs a command.
 const SCRIPT: &str = "tls.sh";
 
 /// Who is connected over the network without TLS.
-const PLAIN: &str = "SELECT DISTINCT format('%s as %s %s', host(client_addr), usename, application_name) \
+const PLAINTEXT_CLIENTS: &str = "SELECT DISTINCT format('%s as %s %s', host(client_addr), usename, application_name) \
                      FROM pg_stat_ssl JOIN pg_stat_activity USING (pid) WHERE NOT ssl AND client_addr IS NOT NULL";
 
 /// The parameters of a server in this state.
@@ -63,11 +65,13 @@ pub(in crate::product) fn served(mut servers: Workload, lowering: &Lowering<'_>)
 }
 
 /// Members change alone, and each of these groups knows its plain clients.
-pub(in crate::product) fn encrypted(groups: &[Name], lowering: &Lowering<'_>) -> Encrypted {
+pub(in crate::product) fn encrypted(groups: &[Name], lowering: &Lowering<'_>) -> EncryptionState {
     let members = groups.iter().flat_map(|group| lowering.members(group));
-    let ask = ["psql", "-XAt", "-d", "postgres", "-c", PLAIN];
-    Encrypted {
-        plain_clients: members.map(|one| Order::new(&one.name, ask)).collect(),
-        ..Encrypted::default()
+    let ask = ["psql", "-XAt", "-d", "postgres", "-c", PLAINTEXT_CLIENTS];
+    EncryptionState {
+        plaintext_clients: members
+            .map(|one| MemberCommand::new(&one.name, ask))
+            .collect(),
+        ..EncryptionState::default()
     }
 }

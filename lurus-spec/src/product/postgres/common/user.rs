@@ -8,7 +8,7 @@ use std::str::FromStr;
 use crate::component::ticked;
 use crate::literal::{Input, Literal, LiteralError, literal};
 use crate::model::leaves::{Leaves, Nested};
-use crate::model::{Refused, Setting, accept, accept_meant};
+use crate::model::{Refused, Setting, accept, accept_corrected};
 use crate::plan::checked;
 use crate::product::postgres::common::database::with_details;
 use crate::product::postgres::common::name::SchemaName;
@@ -68,7 +68,7 @@ const PREDEFINED: [&str; 7] = [
 
 /// What a user may do in one schema of a database.
 #[derive(Clone, Debug)]
-pub(in crate::product) struct InSchema {
+pub(in crate::product) struct SchemaPrivileges {
     pub(in crate::product) database: Setting<SqlName>,
     pub(in crate::product) schema: SchemaName,
     /// Whether it may change rows, too.
@@ -90,7 +90,7 @@ pub struct SqlUser {
     pub(in crate::product) is_group: bool,
     pub(in crate::product) reads: Vec<Setting<SqlName>>,
     pub(in crate::product) writes: Vec<Setting<SqlName>>,
-    pub(in crate::product) schemas: Vec<InSchema>,
+    pub(in crate::product) schemas: Vec<SchemaPrivileges>,
     pub(in crate::product) member_of: Vec<Setting<SqlName>>,
     /// Those of [`PREDEFINED`] that it is a member of.
     pub(in crate::product) predefined: Vec<&'static str>,
@@ -105,7 +105,7 @@ pub struct SqlUser {
 
 impl SqlUser {
     /// A user that logs in, without any rights.
-    pub(in crate::product) fn plain(name: SqlName) -> Self {
+    pub(in crate::product) fn login_only(name: SqlName) -> Self {
         Self {
             name,
             is_group: false,
@@ -124,10 +124,10 @@ impl SqlUser {
 
     fn named(name: Input<SqlName>, origin: Origin) -> Self {
         let mut refused = Vec::new();
-        let name = accept_meant(&mut refused, "new", name, origin);
+        let name = accept_corrected(&mut refused, "new", name, origin);
         Self {
             refused,
-            ..Self::plain(name.unwrap_or_else(|| checked("unnamed")))
+            ..Self::login_only(name.unwrap_or_else(|| checked("unnamed")))
         }
     }
 
@@ -145,11 +145,13 @@ impl SqlUser {
         };
         let database = accept(&mut self.refused, option, database, origin.clone());
         let schema = accept(&mut self.refused, option, schema, origin.clone());
-        let right = database.zip(schema).map(|(database, schema)| InSchema {
-            database: Setting::new(database, origin),
-            schema,
-            writes,
-        });
+        let right = database
+            .zip(schema)
+            .map(|(database, schema)| SchemaPrivileges {
+                database: Setting::new(database, origin),
+                schema,
+                writes,
+            });
         self.schemas.extend(right);
         self
     }
@@ -288,7 +290,7 @@ impl FromStr for SqlUser {
     type Err = LiteralError;
 
     fn from_str(name: &str) -> Result<Self, LiteralError> {
-        name.parse().map(Self::plain)
+        name.parse().map(Self::login_only)
     }
 }
 
@@ -312,7 +314,7 @@ impl fmt::Display for SqlUser {
         ];
         let rights = rights.into_iter().filter(|(has, _)| *has);
         let rights = rights.map(|(_, right)| right.to_owned());
-        let connections = self.connections.map(|most| format!("{most} connections"));
+        let connections = self.connections.map(|max| format!("{max} connections"));
         let until = self.until.as_ref().map(|day| format!("until {day}"));
         let details = group
             .into_iter()
@@ -352,7 +354,7 @@ impl Nested for SqlUser {
         leaves.flag("group", *is_group);
         leaves.settings("reads", reads);
         leaves.settings("writes", writes);
-        for InSchema {
+        for SchemaPrivileges {
             database,
             schema,
             writes,

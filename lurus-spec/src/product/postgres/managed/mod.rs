@@ -11,17 +11,17 @@ mod tests;
 use serde_json::json;
 
 use crate::component::{
-    Component, Declaration, Endpoint, Lowering, Reach, SecretDeclaration, Served, Site, Transport,
+    Component, Declaration, Endpoint, Lowering, Reach, SecretDeclaration, ServedBy, Site, Transport,
 };
 use crate::literal::{AbsPath, DomainName, Port};
 use crate::localization::Words;
 use crate::model::{Meta, Setting};
-use crate::plan::{Procedure, Remote, Workload, runbook};
+use crate::plan::{ExternalServer, Procedure, Workload, runbook};
 use crate::product::postgres::common::{
-    Contents, FOR_MONITORING, Postgres, REPLICA, SQL, Scheme, Server, SqlDatabase, SqlName, SqlUser,
+    Contents, FOR_MONITORING, HaMode, Postgres, REPLICA, SQL, Server, SqlDatabase, SqlName, SqlUser,
 };
 
-pub(super) use check::NOTHING_PLACED;
+pub(super) use check::NO_PLACEMENT;
 
 /// PostgreSQL as a service: an address outside the cluster, with its databases and the role that may use them.
 /// It has no members, so it refuses `.on`, `.network`, `.image`, `.memory` and `.open_to`.
@@ -73,17 +73,17 @@ pub struct ManagedPostgres {
 }
 
 impl Postgres for ManagedPostgresRef {
-    const SCHEME: Scheme = Scheme::Managed;
+    const SCHEME: HaMode = HaMode::Managed;
 }
 
 impl ManagedPostgres {
     fn contents(&self) -> Contents<'_> {
         let databases = self.databases.iter().map(|set| {
-            let database = SqlDatabase::plain(set.value.clone());
+            let database = SqlDatabase::empty(set.value.clone());
             Setting::new(database, set.origin.clone())
         });
         let users = self.users.iter().map(|set| {
-            let user = SqlUser::plain(set.value.clone());
+            let user = SqlUser::login_only(set.value.clone());
             Setting::new(user, set.origin.clone())
         });
         Contents {
@@ -100,7 +100,7 @@ impl ManagedPostgres {
             contents: self.contents(),
             roles: &[],
             parameters: &[],
-            scheme: Scheme::Managed,
+            scheme: HaMode::Managed,
             synchronous: false,
             image: None,
             sizes: None,
@@ -108,8 +108,8 @@ impl ManagedPostgres {
         }
     }
 
-    fn remote(&self, host: &DomainName) -> Remote {
-        Remote {
+    fn remote(&self, host: &DomainName) -> ExternalServer {
+        ExternalServer {
             host: host.clone(),
             port: self.port_or_default().value,
         }
@@ -157,7 +157,7 @@ impl Component for ManagedPostgres {
             };
             // The service has no members that clients could address.
             (of_members.name != SQL).then(|| Endpoint {
-                served: Served::Outside(remote.clone()),
+                served: ServedBy::External(remote.clone()),
                 reach: Reach::Any,
                 transport: self.transport(),
                 ..of_members

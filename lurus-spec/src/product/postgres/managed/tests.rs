@@ -5,7 +5,7 @@ use crate::fixture::{NODES, cluster, codes, file, plan};
 use crate::model::Described as _;
 use crate::product::pgbouncer::PgBouncer;
 use crate::product::postgres::common::Postgres as _;
-use crate::product::postgres::common::tests::given;
+use crate::product::postgres::common::tests::resolved;
 use crate::product::postgres::managed::ManagedPostgres;
 
 fn managed() -> ManagedPostgres {
@@ -31,11 +31,11 @@ fn a_managed_service_has_no_members() {
     let workloads = plan.workloads.iter();
     let workloads: Vec<_> = workloads.map(|found| found.name.as_str()).collect();
     assert_eq!(workloads, ["pgbouncer"]);
-    let ways = plan.egress.iter();
-    let ways = ways.map(|way| format!("{} to {}", way.from, way.to));
-    let ways: Vec<String> = ways.collect();
+    let destinations = plan.egress.iter();
+    let destinations = destinations.map(|egress| format!("{} to {}", egress.from, egress.to));
+    let destinations: Vec<String> = destinations.collect();
     assert_eq!(
-        ways,
+        destinations,
         [
             "pgbouncer to pg-ro.example.com:5432",
             "pgbouncer to pg.example.com:5432"
@@ -65,7 +65,7 @@ fn a_pool_logs_in_as_the_application_and_asks_for_a_certificate() {
 #[test]
 fn a_connection_string_says_how_far_the_service_is_trusted() {
     let pg = managed().reference();
-    let string = |managed, value| given(&pooled(managed), "hosts", "pgbouncer", &value);
+    let string = |managed, value| resolved(&pooled(managed), "hosts", "pgbouncer", &value);
     assert_eq!(
         string(managed(), pg.primary().dsn("orders")),
         "postgresql://app:<SecretInUrl(SecretName(\"pg-app-password\"))>@pg.example.com:5432/orders?sslmode=verify-full"
@@ -99,8 +99,8 @@ fn what_cannot_follow_is_refused() {
 fn its_password_may_have_any_character() {
     let cluster = pooled(managed());
     let plan = plan(&cluster, "hosts");
-    let given = plan.secrets[0].given.as_ref();
-    let from = given.expect("whoever runs it gave it").to_string();
+    let provided = plan.secrets[0].given.as_ref();
+    let from = provided.expect("whoever runs it gave it").to_string();
     assert!(from.contains("role app at pg.example.com"));
     let start = "hosts/node-1/config/pgbouncer-1/pgbouncer/start.sh";
     let start = file(&cluster, start);

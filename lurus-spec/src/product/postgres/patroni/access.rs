@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::component::{Check, Rule};
 use crate::literal::Cidr;
-use crate::plan::{Body, Member, Outside, Plan, Workload};
+use crate::plan::{Body, ExternalClients, Member, Plan, Workload};
 use crate::product::postgres::common::SQL;
 use crate::product::postgres::patroni::configuration::FILE;
 use crate::report::Report;
@@ -32,10 +32,10 @@ fn access(plan: &Plan, report: &mut Report) {
         let Some(origin) = workload.members.first().map(|member| member.origin.clone()) else {
             continue;
         };
-        for mistake in mistakes(plan, workload, &list) {
+        for error in errors(plan, workload, &list) {
             report.push(
                 ACCESS
-                    .error(format!("the pg_hba of `{}` {mistake}", workload.name))
+                    .error(format!("the pg_hba of `{}` {error}", workload.name))
                     .primary(origin.clone(), "its members are placed here")
                     .help("report this bug in the compiler, together with the description"),
             );
@@ -77,18 +77,19 @@ fn access_list(workload: &Workload) -> Option<Vec<&str>> {
     )
 }
 
-fn mistakes(plan: &Plan, workload: &Workload, texts: &[&str]) -> Vec<String> {
-    let mut mistakes = Vec::new();
+fn errors(plan: &Plan, workload: &Workload, texts: &[&str]) -> Vec<String> {
+    let mut errors = Vec::new();
     let mut lines = Vec::new();
     for text in texts {
         match Line::read(text) {
             Some(line) => lines.push(line),
-            None => mistakes.push(format!("has an invalid line: `{text}`")),
+            None => errors.push(format!("has an invalid line: `{text}`")),
         }
     }
     // `L0114` warns of that. The members' own roles are never meant by it.
     let is_public = plan.ingress.iter().any(|opening| {
-        let is_all = matches!(opening.from, Outside::Network(network) if network.prefix() == 0);
+        let is_all =
+            matches!(opening.from, ExternalClients::Network(network) if network.prefix() == 0);
         is_all && opening.group == workload.name && opening.port == SQL
     });
     let open = |line: &&Line<'_>| {
@@ -100,16 +101,16 @@ fn mistakes(plan: &Plan, workload: &Workload, texts: &[&str]) -> Vec<String> {
             || matches!(line.method, "trust" | "password")
     };
     let open = lines.iter().filter(open);
-    mistakes.extend(open.map(|line| format!("admits everyone as `{}`", line.role)));
+    errors.extend(open.map(|line| format!("admits everyone as `{}`", line.role)));
     for (databases, role) in [("all", "postgres"), ("replication", "replicator")] {
         let own = |line: &Line<'_>| {
             matches!(line.kind, "host" | "hostssl")
                 && line.databases == databases
                 && line.role == role
-                && line.own_host()
+                && line.is_local()
         };
         if !lines.iter().any(own) {
-            mistakes.push(format!("refuses `{role}` from the member's own host"));
+            errors.push(format!("refuses `{role}` from the member's own host"));
         }
     }
     // A host may connect from any of its addresses, and only the target knows which one. On a network of its own, a
@@ -118,7 +119,7 @@ fn mistakes(plan: &Plan, workload: &Workload, texts: &[&str]) -> Vec<String> {
         let Ok(source) = line.source.parse::<Cidr>() else {
             return false;
         };
-        if let Some(own) = plan.own_network {
+        if let Some(own) = plan.member_network {
             return source.contains(own.network()) && source.contains(own.broadcast());
         }
         let host = plan.inventory.host_named(&member.host);
@@ -136,7 +137,7 @@ fn mistakes(plan: &Plan, workload: &Workload, texts: &[&str]) -> Vec<String> {
         for role in ["replicator", "rewind"] {
             let admits = |line: &Line<'_>| line.role == role && from(member, line);
             if !lines.iter().any(admits) {
-                mistakes.push(format!("refuses `{role}` from `{}`", member.name));
+                errors.push(format!("refuses `{role}` from `{}`", member.name));
             }
         }
     }
@@ -154,10 +155,10 @@ fn mistakes(plan: &Plan, workload: &Workload, texts: &[&str]) -> Vec<String> {
         let own = by_source.get(format!("{}/32", client.address).as_str());
         let mut lines = own.copied().into_iter().chain(&lines);
         if !lines.any(|line| from(client, line)) {
-            mistakes.push(format!("refuses connections from `{}`", client.name));
+            errors.push(format!("refuses connections from `{}`", client.name));
         }
     }
-    mistakes
+    errors
 }
 
 /// One line of the access list, as PostgreSQL reads it.
@@ -172,12 +173,12 @@ struct Line<'a> {
 
 impl<'a> Line<'a> {
     fn read(text: &'a str) -> Option<Self> {
-        let mut words: Vec<&str> = text.split_whitespace().collect();
+        let mut fields: Vec<&str> = text.split_whitespace().collect();
         // A line for the local socket has no source.
-        if words.len() == 4 && words[0] == "local" {
-            words.insert(3, "");
+        if fields.len() == 4 && fields[0] == "local" {
+            fields.insert(3, "");
         }
-        let [kind, databases, role, source, method]: [&str; 5] = words.try_into().ok()?;
+        let [kind, databases, role, source, method]: [&str; 5] = fields.try_into().ok()?;
         Some(Self {
             kind,
             databases,
@@ -187,7 +188,7 @@ impl<'a> Line<'a> {
         })
     }
 
-    fn own_host(&self) -> bool {
+    fn is_local(&self) -> bool {
         matches!(self.source, "samehost" | "127.0.0.1/32")
     }
 }

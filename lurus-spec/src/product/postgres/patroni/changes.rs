@@ -3,14 +3,14 @@
 use crate::component::Lowering;
 use crate::literal::Name;
 use crate::localization::Words;
-use crate::plan::{Comparison, Rotation};
+use crate::plan::{DriftCheck, Rotation};
 use crate::product::postgres::common::rotation::Servers;
 use crate::product::postgres::common::scripts;
 use crate::product::postgres::patroni::Patroni;
 use crate::product::postgres::patroni::shared_settings::MOUNT;
 
 /// The comparisons for one group of members.
-pub(in crate::product) fn comparisons(group: &Name, lowering: &Lowering<'_>) -> Vec<Comparison> {
+pub(in crate::product) fn comparisons(group: &Name, lowering: &Lowering<'_>) -> Vec<DriftCheck> {
     let members = lowering.members(group).iter();
     scripts::comparisons(
         Words::new(
@@ -47,12 +47,12 @@ pub(in crate::product) fn rotations(
         "在所有成员换用新口令之前，成员之间的命令会被拒绝；此时若选主所用的存储不可达，主库无法保持身份。",
     );
     let own = [
-        servers.own(secret("superuser-password"), "PATRONI_SUPERUSER_PASSWORD"),
-        servers.own(
+        servers.internal_rotation(secret("superuser-password"), "PATRONI_SUPERUSER_PASSWORD"),
+        servers.internal_rotation(
             secret("replication-password"),
             "PATRONI_REPLICATION_PASSWORD",
         ),
-        servers.own(secret("rewind-password"), "PATRONI_REWIND_PASSWORD"),
+        servers.internal_rotation(secret("rewind-password"), "PATRONI_REWIND_PASSWORD"),
         servers.read_at_start(secret("rest-password"), &rest),
     ];
     let of_contents = servers.of_contents(&patroni.contents(), lowering);

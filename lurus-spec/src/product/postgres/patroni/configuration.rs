@@ -20,18 +20,18 @@ pub(super) const PATH: &str = "/etc/patroni/patroni.yml";
 const BEFORE_PROMOTION: &str = "sh -c '. /etc/patroni/member.sh; ! is_behind || exit 1; reserve_timeline || echo the timeline could not be reserved'";
 
 /// The label value of the member that holds the lock of its group.
-const LEADS: &str = "primary";
+const PRIMARY_LABEL: &str = "primary";
 /// The label value of a member that follows the primary.
 pub(super) const FOLLOWS: &str = "replica";
 
 /// Whether this release keeps the replication slot of an absent member (`member_slots_ttl`). Older releases drop the
 /// slot as soon as the member's key expires.
-pub(in crate::product) fn keeps_slots(version: &[u64]) -> bool {
+pub(in crate::product) fn supports_slot_ttl(version: &[u64]) -> bool {
     version >= &[4][..]
 }
 
 /// Whether this release has quorum commit.
-pub(super) fn knows_quorum(servers: &Servers<'_>, site: &Site<'_>) -> bool {
+pub(super) fn supports_quorum(servers: &Servers<'_>, site: &Site<'_>) -> bool {
     installed(&servers.patroni.meta, servers.base, site)[..] >= [4][..]
 }
 
@@ -39,18 +39,18 @@ pub(super) fn knows_quorum(servers: &Servers<'_>, site: &Site<'_>) -> bool {
 /// failover survives as many lost members as an election.
 pub(super) fn quorum(servers: &Servers<'_>, site: &Site<'_>) -> Option<usize> {
     let (patroni, members) = (servers.patroni, servers.patroni.meta.hosts().len());
-    let is_known = knows_quorum(servers, site);
+    let is_known = supports_quorum(servers, site);
     (patroni.is_synchronous() && is_known && members > 2 && servers.share.is_none())
         .then_some(members / 2)
 }
 
 /// How long the slot of an absent member is kept. A host is usually repaired within a day, and `max_slot_wal_keep_size`
 /// limits the disk space until then.
-const SLOTS_KEPT: Duration = Duration::secs(24 * 60 * 60);
+const SLOT_TTL: Duration = Duration::secs(24 * 60 * 60);
 
 /// How much WAL the primary retains for an absent member, for the runbook; `None` without a limit.
 pub(super) fn retained_wal(patroni: &Patroni, version: &[u64], site: &Site<'_>) -> Option<String> {
-    let name = match keeps_slots(version) {
+    let name = match supports_slot_ttl(version) {
         true => settings::SLOT_LIMIT,
         false => "wal_keep_size",
     };
@@ -86,7 +86,7 @@ pub(super) fn configuration(
     let state = patroni.encryption(&lowering.site);
     let of_store = patroni.encryption_of_store(&lowering.site);
     let used = |value: &'static str| state.is_used().then_some(value);
-    let authority = match patroni.etcd_ca {
+    let ca = match patroni.etcd_ca {
         Some(_) => format!("{MOUNT}/{}", EtcdCa::FILE),
         None => Tls::AUTHORITY.to_owned(),
     };
@@ -94,7 +94,7 @@ pub(super) fn configuration(
     let store = store.map(|hosts| {
         map([("hosts", seq(hosts))])
             .with_some("protocol", of_store.is_used().then_some("https"))
-            .with_some("cacert", of_store.is_served().then_some(authority))
+            .with_some("cacert", of_store.is_served().then_some(ca))
     });
     // A member verifies its peers only if it has a client certificate. But then its plain HTTP requests fail (Patroni passes
     // `assert_hostname` to them), and standbys that cannot ask each other elect no primary. So it waits until all peers serve HTTPS.
@@ -114,8 +114,11 @@ pub(super) fn configuration(
         .with(
             "restapi",
             map([
-                ("listen", own(&Symbol::OwnBind, REST).into()),
-                ("connect_address", own(&Symbol::OwnAddress, REST).into()),
+                ("listen", member_address(&Symbol::OwnBind, REST).into()),
+                (
+                    "connect_address",
+                    member_address(&Symbol::OwnAddress, REST).into(),
+                ),
                 ("authentication", user("patroni")),
                 ("allowlist", seq(allowed)),
             ])
@@ -142,8 +145,8 @@ pub(super) fn configuration(
         .with(
             "postgresql",
             map([
-                ("listen", own(&Symbol::OwnBind, SQL)),
-                ("connect_address", own(&Symbol::OwnAddress, SQL)),
+                ("listen", member_address(&Symbol::OwnBind, SQL)),
+                ("connect_address", member_address(&Symbol::OwnAddress, SQL)),
                 ("data_dir", "/var/lib/postgresql/data/pgdata".to_owned()),
             ])
             .with_some("bin_dir", programs(servers, &lowering.site))
@@ -191,8 +194,8 @@ pub(super) fn platform(
         ("labels", map(elections.marks)),
         ("scope_label", Node::str(elections.scope_mark)),
         ("role_label", Node::str(elections.role_mark)),
-        ("leader_label_value", Node::str(LEADS)),
-        ("standby_leader_label_value", Node::str(LEADS)),
+        ("leader_label_value", Node::str(PRIMARY_LABEL)),
+        ("standby_leader_label_value", Node::str(PRIMARY_LABEL)),
         ("follower_label_value", Node::str(FOLLOWS)),
         ("use_endpoints", Node::Bool(true)),
         // Patroni then knows every API server, and asks the next one when one is lost.
@@ -203,7 +206,7 @@ pub(super) fn platform(
 }
 
 /// A member's own address with one of its ports.
-pub(super) fn own(address: &Symbol, port: &'static str) -> String {
+pub(super) fn member_address(address: &Symbol, port: &'static str) -> String {
     format!("{address}:{}", Symbol::OwnPort(port.into()))
 }
 
@@ -244,7 +247,7 @@ pub(super) fn bootstrap(servers: &Servers<'_>, site: &Site<'_>) -> Node {
     let patroni = servers.patroni;
     let sizes = patroni.sizes().on(site);
     let connections = sizes.connections.value;
-    let keeps_slots = keeps_slots(&installed(&patroni.meta, servers.base, site));
+    let keeps_slots = supports_slot_ttl(&installed(&patroni.meta, servers.base, site));
     // Citus uses two-phase commits on the members that it writes to, and moves shards by logical replication.
     let (prepared, level) = match servers.share {
         Some(_) => (connections.saturating_mul(2), "logical"),
@@ -256,7 +259,7 @@ pub(super) fn bootstrap(servers: &Servers<'_>, site: &Site<'_>) -> Node {
     } else {
         settings::RETAINED_WAL
     };
-    let slots = keeps_slots.then(|| int(SLOTS_KEPT.as_secs()));
+    let slots = keeps_slots.then(|| int(SLOT_TTL.as_secs()));
     let [ttl, wait, retry] = patroni.times(site).map(|time| int(time.value.as_secs()));
     let slots_of_others = patroni.logical_slots.len() + patroni.physical_slots.len();
     let readers = patroni.meta.hosts().len() + slots_of_others;

@@ -15,7 +15,7 @@ use crate::product::postgres::common::{SqlName, settings};
 use crate::product::postgres::patroni::configuration::{FILE, PATH, scope};
 use crate::product::postgres::patroni::shared_settings::MOUNT;
 use crate::product::postgres::patroni::slots::{self, LogicalSlot};
-use crate::product::postgres::patroni::{Servers, Share};
+use crate::product::postgres::patroni::{CitusGroup, Servers};
 use crate::yaml::Node;
 
 /// Parameters that must be at least as large on a standby as on its primary; otherwise the standby stops.
@@ -69,7 +69,7 @@ pub(super) fn of_keys(
         key("scope".to_owned(), Cost::DataDanger(identity.clone())),
         key("namespace".to_owned(), Cost::DataDanger(identity)),
     ];
-    let told = Told::of(servers, cluster);
+    let told = ReconfigureCommands::of(servers, cluster);
     let chosen = servers.patroni.parameters.iter().map(|set| &set.value);
     let at_start = chosen.filter(|parameter| {
         let known = parameters::find_any(parameter.name.as_str());
@@ -134,10 +134,10 @@ pub(super) fn of_keys(
     keys.extend(patroni.logical_slots.iter().map(|set| {
         let LogicalSlot { name, database } = &set.value;
         let slot = format!("{{type: logical, database: {database}, plugin: pgoutput}}");
-        let words = format!(" -s 'slots.{name}={slot}'");
+        let args = format!(" -s 'slots.{name}={slot}'");
         let cost = match &slots::publications(patroni, database)[..] {
-            [] => told.at_once(&words),
-            publications => told.after_publications(&words, database, publications),
+            [] => told.at_once(&args),
+            publications => told.after_publications(&args, database, publications),
         };
         key(format!("bootstrap.dcs.slots.{name}"), cost)
     }));
@@ -147,13 +147,13 @@ pub(super) fn of_keys(
         key(format!("bootstrap.dcs.{name}"), cost)
     }));
     keys.extend(parameters.iter().map(|(name, value)| {
-        let words = format!(" -p {name}={value}");
+        let args = format!(" -p {name}={value}");
         let cost = if HOT_STANDBY.contains(name) {
-            told.hot_standby(&words)
+            told.hot_standby(&args)
         } else if AT_START.contains(name) {
-            told.at_start(&words)
+            told.at_start(&args)
         } else {
-            told.at_once(&words)
+            told.at_once(&args)
         };
         key(format!("bootstrap.dcs.postgresql.parameters.{name}"), cost)
     }));
@@ -177,7 +177,7 @@ fn entries(node: Option<&Node>) -> Vec<(&str, String)> {
 }
 
 /// The commands that change settings in a running cluster.
-struct Told {
+struct ReconfigureCommands {
     edit: String,
     /// Restarts one member; the operator replaces `MEMBER` with its name.
     restart: String,
@@ -188,19 +188,19 @@ struct Told {
 }
 
 /// The words of a command that name the part of a group.
-fn of_group(share: Option<&Share<'_>>) -> String {
+fn of_group(share: Option<&CitusGroup<'_>>) -> String {
     share.map_or_default(|share| format!(" --group {}", share.number))
 }
 
 /// The command that changes a setting in the store, up to the setting.
-pub(super) fn edit(share: Option<&Share<'_>>) -> String {
+pub(super) fn edit(share: Option<&CitusGroup<'_>>) -> String {
     format!(
         "patronictl -c {PATH} edit-config{} --force",
         of_group(share)
     )
 }
 
-impl Told {
+impl ReconfigureCommands {
     fn of(servers: &Servers<'_>, cluster: &Name) -> Self {
         let scope = scope(servers.patroni, cluster);
         let share = servers.share.as_ref();
@@ -227,59 +227,59 @@ impl Told {
     }
 
     /// For settings that take effect while members run.
-    fn at_once(&self, words: &str) -> Cost {
-        let edit = format!("{}{words}", self.edit);
-        let says = Words::new(
+    fn at_once(&self, args: &str) -> Cost {
+        let edit = format!("{}{args}", self.edit);
+        let description = Words::new(
             format!("`{edit}` in one member; nothing restarts"),
             format!("在一个成员中执行 `{edit}`；无需重启"),
         );
         // A person fills in the name of a setting that is no longer described.
-        if words.contains("NAME") {
-            return Cost::Procedure(says);
+        if args.contains("NAME") {
+            return Cost::Procedure(description);
         }
         Cost::Steps(Steps {
             first: Some(edit),
             renews: false,
-            ..Steps::renewed(says)
+            ..Steps::renewed(description)
         })
     }
 
     /// The same, after all members have changed. The condition is for people.
     fn at_end(&self, words: &str, [english, chinese]: [&str; 2]) -> Cost {
         let edit = format!("{}{words}", self.edit);
-        let says = Words::new(
+        let description = Words::new(
             format!("once {english}, `{edit}` in one member"),
             format!("{chinese} 之后，在一个成员中执行 `{edit}`"),
         );
         Cost::Steps(Steps {
             last: Some(edit),
             renews: false,
-            ..Steps::renewed(says)
+            ..Steps::renewed(description)
         })
     }
 
     /// For a logical slot. It cannot decode what was written before its publications, which the primary creates from the new files.
-    fn after_publications(&self, words: &str, database: &SqlName, publications: &[&str]) -> Cost {
-        let edit = format!("{}{words}", self.edit);
+    fn after_publications(&self, args: &str, database: &SqlName, publications: &[&str]) -> Cost {
+        let edit = format!("{}{args}", self.edit);
         let wait = format!(
             "sh {MOUNT}/published.sh {database} {}",
             publications.join(" ")
         );
-        let says = Words::new(
+        let description = Words::new(
             format!("once the members have their new files, `{wait} && {edit}` in one member"),
             format!("各成员获得新文件之后，在一个成员中执行 `{wait} && {edit}`"),
         );
         Cost::Steps(Steps {
             last: Some(format!("{wait} && {edit}")),
             renews: false,
-            ..Steps::renewed(says)
+            ..Steps::renewed(description)
         })
     }
 
     /// For settings that take effect when a member starts.
-    fn at_start(&self, words: &str) -> Cost {
-        let (edit, restart) = (format!("{}{words}", self.edit), &self.restart);
-        let says = Words::new(
+    fn at_start(&self, args: &str) -> Cost {
+        let (edit, restart) = (format!("{}{args}", self.edit), &self.restart);
+        let description = Words::new(
             format!(
                 "`{edit}` in one member, then `{restart}` for each: replicas first, the leader last"
             ),
@@ -287,14 +287,14 @@ impl Told {
         );
         Cost::Steps(Steps {
             first: Some(edit),
-            ..Steps::renewed(says)
+            ..Steps::renewed(description)
         })
     }
 
     /// For settings that take effect when a member starts, and that a standby compares with its primary.
-    fn hot_standby(&self, words: &str) -> Cost {
-        let (edit, restart) = (format!("{}{words}", self.edit), &self.restart);
-        let says = Words::new(
+    fn hot_standby(&self, args: &str) -> Cost {
+        let (edit, restart) = (format!("{}{args}", self.edit), &self.restart);
+        let description = Words::new(
             format!(
                 "`{edit}` in one member, then `{restart}` for each: replicas first and the leader last to raise the value, the leader first to lower it"
             ),
@@ -309,7 +309,7 @@ impl Told {
                 "for round in 1 2 3 4 5 6; do {} --pending; {} | grep -q 'Pending restart' || exit 0; sleep 10; done; exit 1",
                 self.all, self.list
             )),
-            ..Steps::renewed(says)
+            ..Steps::renewed(description)
         })
     }
 }

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::component::{Call, Whereabouts};
+use crate::component::{OutboundConnection, Whereabouts};
 use crate::literal::{LiteralError, Name, Port, literal};
 use crate::model::leaves::short_digest;
 use crate::product::postgres::common::SourceCa;
@@ -60,10 +60,10 @@ impl EtcdAddress {
     }
 
     /// The connection of a group to it.
-    pub(super) fn called_by(&self, group: &Name) -> Option<Call> {
+    pub(super) fn called_by(&self, group: &Name) -> Option<OutboundConnection> {
         let (to, port) = read(self.as_str())?;
         let group = group.clone();
-        Some(Call { group, to, port })
+        Some(OutboundConnection { group, to, port })
     }
 }
 

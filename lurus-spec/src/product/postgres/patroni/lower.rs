@@ -12,15 +12,15 @@ use crate::plan::{
     Workload, checked,
 };
 use crate::product::common::{inline_script, probe};
-use crate::product::postgres::common::image::{POSTGRES, recipe, without_anonymous_volume};
+use crate::product::postgres::common::image::{POSTGRES, dockerfile, without_anonymous_volume};
 use crate::product::postgres::common::owners::{self, Databases};
-use crate::product::postgres::common::scripts::{self, Particulars};
+use crate::product::postgres::common::scripts::{self, MemberOptions};
 use crate::product::postgres::common::{
-    Contents, Postgres as _, Promises, REST, activity, archive, console, monitoring as postgres,
-    tls,
+    Contents, ExternalGuarantees, Postgres as _, REST, activity, archive, console,
+    monitoring as postgres, tls,
 };
 use crate::product::postgres::patroni::configuration::{
-    FILE, PATH, bootstrap, configuration, lock, own, platform, quorum, scheme, scope,
+    FILE, PATH, bootstrap, configuration, lock, member_address, platform, quorum, scheme, scope,
 };
 use crate::product::postgres::patroni::shared_settings::MOUNT;
 use crate::product::postgres::patroni::{EtcdCa, Patroni, Servers, cost, major, move_in, timers};
@@ -42,8 +42,8 @@ pub(super) fn lower(patroni: &Patroni, lowering: &Lowering<'_>) -> Vec<Workload>
         .internal
         .derived
         .extend(patroni.derived_timers(&lowering.site));
-    let members = move_in::equipped(members, patroni, lowering);
-    let members = super::proxies::equipped(members, patroni, lowering);
+    let members = move_in::with_scripts(members, patroni, lowering);
+    let members = super::proxies::with_scripts(members, patroni, lowering);
     let exporter = postgres::exporter(meta, group, &patroni.exporter(), lowering);
     [members].into_iter().chain(exporter).collect()
 }
@@ -61,7 +61,11 @@ fn health(state: Encryption) -> [String; 3] {
 
 /// The REST API of the member itself.
 fn rest(state: Encryption) -> String {
-    format!("{}://{}", scheme(state), own(&Symbol::OwnAddress, REST))
+    format!(
+        "{}://{}",
+        scheme(state),
+        member_address(&Symbol::OwnAddress, REST)
+    )
 }
 
 /// For each member of a group, the command that succeeds once it is the primary or streams from it.
@@ -89,7 +93,7 @@ fn rest_before(state: Encryption) -> Vec<String> {
 }
 
 /// The command that succeeds in the leader.
-fn leads(state: Encryption) -> Vec<Text> {
+fn primary_probe(state: Encryption) -> Vec<Text> {
     inline_script(include_str!("leads.sh"), rest_before(state))
 }
 
@@ -124,7 +128,7 @@ pub(in crate::product) fn members(
     let contents = patroni.contents();
     let sizes = patroni.sizes().on(&lowering.site);
     let bootstrap = bootstrap(servers, &lowering.site);
-    let kept = kept(servers, &contents, &bootstrap, lowering);
+    let kept = reconcile_files(servers, &contents, &bootstrap, lowering);
     let platform = platform(servers, lowering);
     let section = platform.as_ref().map(|(section, _)| *section);
     let mut key_costs = cost::of_keys(servers, lowering.site.cluster, &bootstrap, section);
@@ -162,7 +166,7 @@ pub(in crate::product) fn members(
     let state = patroni.encryption(&lowering.site);
     let of_store = patroni.encryption_of_store(&lowering.site);
     let mut members = Workload {
-        build: recipe(servers.base, &lowering.site).filter(|_| meta.image.is_none()),
+        build: dockerfile(servers.base, &lowering.site).filter(|_| meta.image.is_none()),
         user: Some("postgres".to_owned()),
         command: ["sh", "/etc/patroni/start.sh"]
             .into_iter()
@@ -186,7 +190,7 @@ pub(in crate::product) fn members(
         // Each loop, the primary looks for a member that can confirm its commits. Until it has one, no member may take
         // over from it.
         settles: Duration::secs(pause.as_secs().saturating_mul(3)),
-        leads: Some(leads(state)),
+        leads: Some(primary_probe(state)),
         switchover: (lowering.members(group).len() > 1).then(|| switchover(state)),
         console: Some(console(&contents)),
         migration_diagnosis: Some(scripts::lock_report(MOUNT)),
@@ -246,7 +250,7 @@ pub(in crate::product) fn members(
         )
     };
     activity::describe(&mut members, &servers.patroni.contents());
-    let members = super::shared_settings::equipped(without_anonymous_volume(members), lowering);
+    let members = super::shared_settings::with_scripts(without_anonymous_volume(members), lowering);
     archive::archived(tls::served(members, lowering), meta, &sizes, lowering)
 }
 
@@ -264,7 +268,7 @@ const OF_MEMBERS: [(&str, &str); 3] = [
 ];
 
 /// The files by which the members keep their contents.
-fn kept(
+fn reconcile_files(
     servers: &Servers<'_>,
     contents: &Contents<'_>,
     bootstrap: &Node,
@@ -278,7 +282,7 @@ fn kept(
         None => servers.patroni.is_synchronous().to_string(),
     };
     let is_strict = servers.patroni.is_strict();
-    let particulars = Particulars {
+    let particulars = MemberOptions {
         needs_standby: is_strict,
         synchronous: format!(
             r#""synchronous_mode": {mode}, "synchronous_mode_strict": {is_strict}"#
@@ -296,7 +300,7 @@ fn kept(
 /// Who creates the databases of a group.
 fn databases(servers: &Servers<'_>) -> Databases {
     match &servers.share {
-        None => Databases::Own,
+        None => Databases::CreatedByMember,
         Some(share) if share.number == 0 => Databases::Finished,
         // The coordinator tells the others what is in the database.
         Some(_) => Databases::Received,
@@ -352,7 +356,7 @@ pub(in crate::product) fn client_access(
     patroni: &Patroni,
     lowering: &Lowering<'_>,
 ) -> Vec<ClientAccess> {
-    let promises = Promises {
+    let promises = ExternalGuarantees {
         synchronous: patroni.is_synchronous(),
         status: Some(|member, state| {
             let rest = Symbol::Inside(member.clone(), REST.into());

@@ -16,11 +16,11 @@ use crate::literal::Name;
 use crate::localization::Words;
 use crate::model::{Upgrade, VersionStep};
 use crate::plan::{Body, ConfigFile, Cost, Details, Procedure, Steps, runbook};
-use crate::product::postgres::common::image::{Base, CITUS, FROM, OWN, POSTGRES, after};
+use crate::product::postgres::common::image::{Base, CITUS, FROM, POSTGRES, TAG_PREFIX, after};
 use crate::product::postgres::patroni::Patroni;
 use crate::yaml::{Node, map};
 
-pub(in crate::product::postgres) use check::{FORMER, SPOKEN, TAGGED};
+pub(in crate::product::postgres) use check::{COMPATIBLE, PREVIOUS_MAJOR, TAGGED};
 
 /// How far the versions in the images may change.
 pub(super) const UPGRADES: &[Upgrade] = &[
@@ -32,7 +32,7 @@ pub(super) const UPGRADES: &[Upgrade] = &[
     },
     Upgrade {
         image: POSTGRES.built,
-        mark: OWN,
+        mark: TAG_PREFIX,
         step: VersionStep::Beside(FROM),
         instead: "PostgreSQL does not start on data of another major version. An image with the binaries of both does, and can upgrade \
                   the data: add the current version to its tag, as in `4.1.6-pg17-from16`. No image downgrades \
@@ -45,8 +45,8 @@ pub(super) const UPGRADES: &[Upgrade] = &[
 fn versions(patroni: &Patroni, base: &Base, site: &Site<'_>) -> Option<(u64, u64)> {
     let built = &site.inventory.image(base.built)?.image;
     let below = &site.inventory.image(base.image)?.image;
-    let former = after(built, FROM).filter(|_| patroni.meta.image.is_none())?;
-    Some((base.major_of(below)?, former))
+    let previous = after(built, FROM).filter(|_| patroni.meta.image.is_none())?;
+    Some((base.major_of(below)?, previous))
 }
 
 /// The words before the command of a member, which run it with the version of its data.
@@ -73,14 +73,14 @@ pub(super) fn files(patroni: &Patroni, base: &Base, site: &Site<'_>) -> Vec<Conf
 
 /// By this tag, members know that another one can start with the data of both versions.
 pub(super) fn tags(patroni: &Patroni, base: &Base, site: &Site<'_>) -> Option<Node> {
-    let (_, former) = versions(patroni, base, site)?;
-    let former = i64::try_from(former).unwrap_or(i64::MAX);
-    Some(map([("former", former)]))
+    let (_, previous) = versions(patroni, base, site)?;
+    let previous = i64::try_from(previous).unwrap_or(i64::MAX);
+    Some(map([("former", previous)]))
 }
 
 /// The cost of another folder of programs, which is that of another major version.
 pub(super) fn cost(patroni: &Patroni, base: &Base, site: &Site<'_>) -> Cost {
-    let Some((new, former)) = versions(patroni, base, site) else {
+    let Some((new, previous)) = versions(patroni, base, site) else {
         // No rule of an upgrade sees this, because the tag of the newest variant names no version.
         return match base.image == CITUS.image {
             true => Cost::DataDanger(Words::new(
@@ -96,17 +96,17 @@ pub(super) fn cost(patroni: &Patroni, base: &Base, site: &Site<'_>) -> Cost {
     );
     Cost::Steps(Steps::renewed(Words::new(
         format!(
-            "the data stays on PostgreSQL {former} until you run `{command}`, after all members have the new image; the runbook has the steps (\"{}\")",
-            title(new, former)
+            "the data stays on PostgreSQL {previous} until you run `{command}`, after all members have the new image; the runbook has the steps (\"{}\")",
+            title(new, previous)
         ),
         format!(
-            "在所有成员换用新镜像之后，仍使用 PostgreSQL {former} 的数据，直到执行 `{command}`，把数据升级到 {new}；详见运维手册"
+            "在所有成员换用新镜像之后，仍使用 PostgreSQL {previous} 的数据，直到执行 `{command}`，把数据升级到 {new}；详见运维手册"
         ),
     )))
 }
 
-fn title(new: u64, former: u64) -> String {
-    format!("Upgrade PostgreSQL from {former} to {new}")
+fn title(new: u64, previous: u64) -> String {
+    format!("Upgrade PostgreSQL from {previous} to {new}")
 }
 
 /// The procedures of the upgrade; none if the image has only one version.
@@ -129,7 +129,7 @@ pub(super) fn automate(patroni: &Patroni, lowering: &Lowering<'_>, details: &mut
 }
 
 fn data(patroni: &Patroni, lowering: &Lowering<'_>) -> Option<serde_json::Value> {
-    let (new, former) = versions(patroni, &POSTGRES, &lowering.site)?;
+    let (new, previous) = versions(patroni, &POSTGRES, &lowering.site)?;
     let name = &patroni.meta.name.value;
     let members = lowering.members(name).iter();
     let members: Vec<&Name> = members.map(|member| &member.name).collect();
@@ -141,6 +141,6 @@ fn data(patroni: &Patroni, lowering: &Lowering<'_>) -> Option<serde_json::Value>
         "first": first,
         "others": others,
         "new": new,
-        "former": former,
+        "former": previous,
     }))
 }

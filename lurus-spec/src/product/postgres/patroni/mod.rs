@@ -41,15 +41,15 @@ use crate::model::{
     ChangeCosts, Described, Encryption, Inventory, Meta, Refused, Setting, Upgrade, accept,
 };
 use crate::plan::{
-    ClientAccess, Comparison, Details, Encrypted, PlatformService, PortName, Procedure, RoleHolder,
-    Rotation, Workload,
+    ClientAccess, Details, DriftCheck, EncryptionState, PlatformService, PortName, Procedure,
+    RoleHolder, Rotation, Workload,
 };
 use crate::product::common::probe;
 use crate::product::etcd::EtcdRef;
 use crate::product::postgres::common::image::POSTGRES;
 use crate::product::postgres::common::leftover::LEFTOVERS;
 use crate::product::postgres::common::{
-    Contents, Limits, PRIMARY, ParameterName, Postgres, REPLICA, REST, SQL, STRICT, Scheme, Server,
+    Contents, HaMode, Limits, PRIMARY, ParameterName, Postgres, REPLICA, REST, SQL, STRICT, Server,
     ServerParameter, Sizes, SqlDatabase, SqlName, SqlUser, archive, monitoring as postgres,
     refused, settings, tls,
 };
@@ -60,9 +60,9 @@ use crate::report::Origin;
 pub(super) use access::ACCESS;
 pub use dcs::EtcdAddress;
 pub(super) use dcs::EtcdCa;
-pub(super) use major::{FORMER, SPOKEN, TAGGED};
+pub(super) use major::{COMPATIBLE, PREVIOUS_MAJOR, TAGGED};
 pub(super) use options::with_elections;
-pub(super) use servers::{Servers, Share};
+pub(super) use servers::{CitusGroup, Servers};
 pub(super) use slots::SLOTS;
 
 with_elections! {
@@ -107,7 +107,7 @@ with_elections! {
 const FOR_PATRONI: u32 = 5;
 
 impl Postgres for PatroniRef {
-    const SCHEME: Scheme = Scheme::Elected;
+    const SCHEME: HaMode = HaMode::Elected;
 }
 
 impl Patroni {
@@ -137,7 +137,8 @@ impl Patroni {
     /// Whether members use the elections of the platform instead of the store that the description names.
     fn elects_by_platform(&self, site: &Site<'_>) -> bool {
         let mut stores = self.etcd.iter();
-        stores.any(|set| site.left_to_platform(set.value.name()) == Some(PlatformService::Election))
+        stores
+            .any(|set| site.platform_provided(set.value.name()) == Some(PlatformService::Election))
     }
 
     pub(super) fn encryption(&self, site: &Site<'_>) -> Encryption {
@@ -177,7 +178,7 @@ impl Patroni {
                 _ => None,
             };
             Endpoint {
-                held: held.filter(|_| by_platform),
+                role_holder: held.filter(|_| by_platform),
                 ..endpoint
             }
         })
@@ -189,7 +190,7 @@ impl Patroni {
             contents: self.contents(),
             roles: &self.roles,
             parameters: &self.parameters,
-            scheme: Scheme::Elected,
+            scheme: HaMode::Elected,
             synchronous: self.is_synchronous(),
             image: Some((&POSTGRES, POSTGRES.built)),
             sizes: Some(self.sizes()),
@@ -203,13 +204,13 @@ impl Patroni {
 
     /// The ports of a member.
     pub(super) fn ports(&self, site: &Site<'_>) -> Vec<(PortName, Port, Origin)> {
-        let own = [
+        let ports = [
             (SQL, self.port_or_default()),
             (REST, self.rest_port_or_default()),
         ]
         .map(|(name, port)| (name.into(), port.value, port.origin));
         let archive = archive::port(&self.meta, site, self.archive_port_or_default());
-        own.into_iter().chain(archive).collect()
+        ports.into_iter().chain(archive).collect()
     }
 
     fn is_synchronous(&self) -> bool {
@@ -306,7 +307,7 @@ impl Component for Patroni {
             origin: meta.name.origin.clone(),
         }));
         declaration.groups.extend(watched);
-        if site.hosts_told && proxies::pauses_clients(self, site) {
+        if site.exports_host_metrics && proxies::pauses_clients(self, site) {
             monitoring::add_probe_alert(&mut declaration.rule_groups[0]);
         }
         move_in::declare(self, &mut declaration);
@@ -348,7 +349,7 @@ impl Component for Patroni {
         Speaks::Tls
     }
 
-    fn encrypted(&self, lowering: &Lowering<'_>) -> Encrypted {
+    fn encrypted(&self, lowering: &Lowering<'_>) -> EncryptionState {
         tls::encrypted(std::slice::from_ref(&self.meta.name.value), lowering)
     }
 
@@ -375,11 +376,13 @@ impl Component for Patroni {
     }
 
     fn refused(&self) -> Vec<&Refused> {
-        let own = self.meta.refused.iter();
-        own.chain(refused(&self.databases, &self.users)).collect()
+        let refusals = self.meta.refused.iter();
+        refusals
+            .chain(refused(&self.databases, &self.users))
+            .collect()
     }
 
-    fn comparisons(&self, lowering: &Lowering<'_>) -> Vec<Comparison> {
+    fn comparisons(&self, lowering: &Lowering<'_>) -> Vec<DriftCheck> {
         let group = &self.meta.name.value;
         let mut all = changes::comparisons(group, lowering);
         all.push(operations::member_list(group, lowering));

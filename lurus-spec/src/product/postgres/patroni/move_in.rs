@@ -6,13 +6,13 @@
 use serde_json::{Value, json};
 
 use crate::component::monitoring::{Alert, RuleGroup, Severity};
-use crate::component::{Call, Declaration, EndpointRef, Lowering, SecretDeclaration};
+use crate::component::{Declaration, EndpointRef, Lowering, OutboundConnection, SecretDeclaration};
 use crate::literal::{Duration, EnvName, Name, SecretName};
 use crate::localization::Words;
 use crate::model::Described as _;
 use crate::plan::{
-    Body, ConfigFile, Cost, Details, MigrationGuard, PlatformService, Procedure, Spelling, Symbol,
-    Text, Workload, checked, runbook,
+    Body, ConfigFile, Cost, Details, MigrationGuard, PlatformService, Procedure, SecretEncoding,
+    Symbol, Text, Workload, checked, runbook,
 };
 use crate::product::postgres::common::{Postgres as _, Source, SqlDatabase, as_part, numbered};
 use crate::product::postgres::patroni::Patroni;
@@ -121,7 +121,7 @@ pub(super) fn declare(patroni: &Patroni, declaration: &mut Declaration) {
             origin: patroni.meta.name.origin.clone(),
         });
         let group = patroni.meta.name.value.clone();
-        declaration.calls.push(Call {
+        declaration.calls.push(OutboundConnection {
             group,
             to: host,
             port,
@@ -130,7 +130,7 @@ pub(super) fn declare(patroni: &Patroni, declaration: &mut Declaration) {
 }
 
 /// The members with the program and its logins.
-pub(super) fn equipped(
+pub(super) fn with_scripts(
     mut members: Workload,
     patroni: &Patroni,
     lowering: &Lowering<'_>,
@@ -140,10 +140,10 @@ pub(super) fn equipped(
         return members;
     }
     let script = |name, text: &str, cost| ConfigFile::new(name, Body::Lines(text.into()), cost);
-    let sources = moves.iter().map(|own| {
+    let sources = moves.iter().map(|database_move| {
         (
-            own.database.name.to_string(),
-            described(patroni, own, lowering),
+            database_move.database.name.to_string(),
+            described(patroni, database_move, lowering),
         )
     });
     let sources = Body::json(map([("sources", map(sources))]));
@@ -159,14 +159,16 @@ pub(super) fn equipped(
         Cost::Restart,
     ));
     files.push(ConfigFile::new("sources.json", sources, Cost::Nothing));
-    for own in &moves {
-        files.extend(own.database.source_ca.iter().map(|ca| {
+    for database_move in &moves {
+        files.extend(database_move.database.source_ca.iter().map(|ca| {
             let body = Body::Verbatim(ca.value.to_string());
-            ConfigFile::new(own.ca_file.clone(), body, Cost::Nothing)
+            ConfigFile::new(database_move.ca_file.clone(), body, Cost::Nothing)
         }));
-        let password = Symbol::Secret(own.secret.clone());
-        members.env.insert(own.variable.clone(), password.into());
-        let name = own.database.name.as_str();
+        let password = Symbol::Secret(database_move.secret.clone());
+        members
+            .env
+            .insert(database_move.variable.clone(), password.into());
+        let name = database_move.database.name.as_str();
         members.migration_guards.push(MigrationGuard {
             clients: clients(&members.component, name, lowering),
             command: ["python3", &format!("{MOUNT}/move.py"), "idle", name]
@@ -174,21 +176,24 @@ pub(super) fn equipped(
                 .into(),
         });
     }
-    let names: Vec<&str> = moves.iter().map(|own| own.database.name.as_str()).collect();
+    let names: Vec<&str> = moves
+        .iter()
+        .map(|database_move| database_move.database.name.as_str())
+        .collect();
     let runner = ["sh", &format!("{MOUNT}/move.sh"), &names.join(" ")].map(Text::literal);
     members.command.splice(..0, runner);
     members
 }
 
 /// A move as the program reads it.
-fn described(patroni: &Patroni, own: &Move<'_>, lowering: &Lowering<'_>) -> Node {
+fn described(patroni: &Patroni, database_move: &Move<'_>, lowering: &Lowering<'_>) -> Node {
     let Move {
         database, source, ..
-    } = own;
+    } = database_move;
     let ca = database
         .source_ca
         .as_ref()
-        .map(|_| format!("{MOUNT}/{}", own.ca_file));
+        .map(|_| format!("{MOUNT}/{}", database_move.ca_file));
     let (mode, ca) = match (source.ssl_mode, ca) {
         (Some(mode @ ("require" | "disable")), None) => (mode, None),
         (_, ca) => ("verify-full", ca.or_else(|| Some(PUBLIC_CAS.to_owned()))),
@@ -201,7 +206,7 @@ fn described(patroni: &Patroni, own: &Move<'_>, lowering: &Lowering<'_>) -> Node
         .with_some("sslrootcert", ca);
     map([("connection", connection)])
         .with("owner", patroni.contents().owner(database).as_str())
-        .with("variable", own.variable.as_str())
+        .with("variable", database_move.variable.as_str())
         .with(
             "clients",
             seq(connection_string(patroni, database, lowering)),
@@ -230,7 +235,7 @@ fn connection_string(
     let addresses = addresses.join(",");
     let contents = patroni.contents();
     let (name, owner) = (&database.name, contents.owner(database));
-    let password = Spelling::Plain.variable(&contents.password(owner));
+    let password = SecretEncoding::Plain.variable(&contents.password(owner));
     let (cluster, target) = (&lowering.site.folder, lowering.target());
     let is_encrypted = patroni.encryption(&lowering.site).is_used();
     let tls = if is_encrypted {
@@ -277,7 +282,7 @@ fn clients(server: &Name, database: &str, lowering: &Lowering<'_>) -> Vec<Name> 
     let is_here = |endpoint: &EndpointRef| {
         let behind = lowering
             .endpoint(endpoint)
-            .and_then(|own| own.behind.as_ref());
+            .and_then(|candidate| candidate.behind.as_ref());
         behind.unwrap_or(endpoint).component == *server
     };
     let components = lowering.site.described.components.iter();
@@ -317,7 +322,7 @@ fn data(patroni: &Patroni, lowering: &Lowering<'_>) -> Option<Value> {
     let (first, member) = (moves.first()?, lowering.members(name).first()?);
     let others: Vec<&str> = moves[1..]
         .iter()
-        .map(|own| own.database.name.as_str())
+        .map(|database_move| database_move.database.name.as_str())
         .collect();
     Some(json!({
         "name": name,

@@ -6,7 +6,7 @@ use crate::component::Lowering;
 use crate::literal::Name;
 use crate::localization::Words;
 use crate::model::Encryption;
-use crate::plan::{Comparison, Details, Procedure, runbook, runbook_words};
+use crate::plan::{Details, DriftCheck, Procedure, quote_for_runbook, runbook};
 use crate::product::postgres::common::collation;
 use crate::product::postgres::common::copy;
 use crate::product::postgres::common::image::{POSTGRES, installed};
@@ -17,7 +17,7 @@ const SCRIPTS: &str = "/etc/patroni";
 
 /// Before this version, Patroni often demotes the primary when members of etcd are lost one after the other (release
 /// notes, #3404).
-const STAYS: [u64; 3] = [4, 0, 7];
+const STABLE_ON_ETCD_CHANGE_SINCE: [u64; 3] = [4, 0, 7];
 
 /// From this version on, Patroni drops lost slots by itself (release notes, #3659).
 const DROPS_SLOTS: [u64; 3] = [4, 1, 4];
@@ -57,7 +57,7 @@ pub(super) fn operations(patroni: &Patroni, lowering: &Lowering<'_>) -> Vec<Proc
         // An author adds and removes hosts at the end.
         "last": members.last(),
         "before_last": members[..others.len()],
-        "reload": runbook_words(["sh", "-c", &lowering.kill("HUP")]),
+        "reload": quote_for_runbook(["sh", "-c", &lowering.kill("HUP")]),
         "scope": configuration::scope(patroni, lowering.site.cluster),
         "ttl": patroni.times(&lowering.site)[0].value.to_string(),
         "start": patroni.start_timeout(&lowering.site).to_string(),
@@ -65,13 +65,13 @@ pub(super) fn operations(patroni: &Patroni, lowering: &Lowering<'_>) -> Vec<Proc
         "synchronous": is_synchronous,
         "strict": patroni.is_strict(),
         "scripts": SCRIPTS,
-        "keeps_slots": configuration::keeps_slots(&version),
+        "keeps_slots": configuration::supports_slot_ttl(&version),
         "retained": configuration::retained_wal(patroni, &version, &lowering.site),
         "has_backups": lowering.site.backed_up_by(&patroni.meta.name.value).is_some(),
-        "leaves_slots": leaves_slots(&version),
-        "stays": version[..] >= STAYS[..],
+        "leaves_slots": needs_slot_cleanup(&version),
+        "stays": version[..] >= STABLE_ON_ETCD_CHANGE_SINCE[..],
     });
-    let mut all = own(&data);
+    let mut all = specific_procedures(&data);
     let name = &patroni.meta.name.value;
     all.extend(timelines::operations(
         name,
@@ -92,7 +92,7 @@ pub(super) fn automate(patroni: &Patroni, lowering: &Lowering<'_>, details: &mut
     collation::automate(name, std::slice::from_ref(name), SCRIPTS, lowering, details);
     copy::automate(name, SCRIPTS, lowering, details);
     if let [first, _, ..] = lowering.members(name) {
-        let promote = runbook_words(["python3", "-c", include_str!("promote.py")]);
+        let promote = quote_for_runbook(["python3", "-c", include_str!("promote.py")]);
         let members = Vec::from_iter(lowering.members(name).iter().map(|member| &member.name));
         let data =
             json!({"name": name, "first": first.name, "members": members, "promote": promote});
@@ -100,7 +100,7 @@ pub(super) fn automate(patroni: &Patroni, lowering: &Lowering<'_>, details: &mut
     }
 }
 
-pub(super) fn member_list(group: &Name, lowering: &Lowering<'_>) -> Comparison {
+pub(super) fn member_list(group: &Name, lowering: &Lowering<'_>) -> DriftCheck {
     let members = Vec::from_iter(
         lowering
             .members(group)
@@ -109,10 +109,10 @@ pub(super) fn member_list(group: &Name, lowering: &Lowering<'_>) -> Comparison {
     );
     // COMPAT(0.4.0): a member may lack the program.
     let run = r#"[ ! -e "$0" ] || exec python3 "$0" compare "$@""#;
-    let words = ["sh", "-c", run, "/etc/patroni/members.py", group.as_str()];
-    Comparison {
+    let args = ["sh", "-c", run, "/etc/patroni/members.py", group.as_str()];
+    DriftCheck {
         what: Words::new("Patroni's member list", "Patroni 的成员列表"),
-        command: words
+        command: args
             .into_iter()
             .chain(members.iter().map(Name::as_str))
             .map(str::to_owned)
@@ -122,11 +122,11 @@ pub(super) fn member_list(group: &Name, lowering: &Lowering<'_>) -> Comparison {
 }
 
 /// Whether somebody has to drop replication slots that are lost.
-pub(in crate::product) fn leaves_slots(version: &[u64]) -> bool {
+pub(in crate::product) fn needs_slot_cleanup(version: &[u64]) -> bool {
     version < &DROPS_SLOTS[..]
 }
 
-fn own(data: &Value) -> Vec<Procedure> {
+fn specific_procedures(data: &Value) -> Vec<Procedure> {
     runbook(
         concat!(
             include_str!("../common/shared.md.hbs"),

@@ -16,17 +16,18 @@ impl Patroni {
         }
         let is_strict = self.is_strict();
         // With two members, both modes allow one loss. A third member then turns quorum commit on.
-        let spare: fn(usize) -> usize = match (self.knows_quorum_commit(site), is_strict) {
-            // `members / 2` standbys confirm a commit, so one of them is among any `members - members / 2` survivors.
-            (true, false) => |members| members / 2,
-            // Patroni promotes only the synchronous standby, which may be any member.
-            (false, false) => |members| 1.min(members.saturating_sub(1)),
-            // The new primary accepts no write without a standby.
-            (true, true) => |members| (members / 2).min(members.saturating_sub(2)),
-            (false, true) => |members| 1.min(members.saturating_sub(2)),
-        };
+        let tolerated_losses: fn(usize) -> usize =
+            match (self.supports_quorum_commit(site), is_strict) {
+                // `members / 2` standbys confirm a commit, so one of them is among any `members - members / 2` survivors.
+                (true, false) => |members| members / 2,
+                // Patroni promotes only the synchronous standby, which may be any member.
+                (false, false) => |members| 1.min(members.saturating_sub(1)),
+                // The new primary accepts no write without a standby.
+                (true, true) => |members| (members / 2).min(members.saturating_sub(2)),
+                (false, true) => |members| 1.min(members.saturating_sub(2)),
+            };
         let name = &group.name;
-        let what = match (self.has_quorum_commit(site), is_strict) {
+        let description = match (self.has_quorum_commit(site), is_strict) {
             (true, _) => Words::new(
                 "enough members to know the last commit",
                 "足以确定最后一次提交的成员",
@@ -43,9 +44,9 @@ impl Patroni {
             ),
         };
         Some(Promotion {
-            what,
+            description,
             of: group.member_names().collect(),
-            spare,
+            tolerated_losses,
         })
     }
 }

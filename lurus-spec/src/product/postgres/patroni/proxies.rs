@@ -4,7 +4,7 @@
 
 use std::any::Any;
 
-use crate::component::monitoring::{Observed, Observer};
+use crate::component::monitoring::{Observer, ObserverTarget};
 use crate::component::{
     Declaration, Endpoint, EndpointRef, Lowering, Reach, SecretDeclaration, Site,
 };
@@ -59,7 +59,7 @@ pub(super) fn rotation(patroni: &Patroni, lowering: &Lowering<'_>) -> Option<Rot
     );
     let servers = super::changes::servers(std::slice::from_ref(&patroni.meta.name.value), lowering);
     let mut rotation = servers.read_at_start(secret(patroni, &lowering.site)?.name, &explains);
-    rotation.turns.push(RotationStep::RecreateClients);
+    rotation.steps.push(RotationStep::RecreateClients);
     Some(rotation)
 }
 
@@ -91,7 +91,7 @@ pub(in crate::product) fn observe(
 ) {
     declaration.observers.push(Observer {
         group: postgres.name().clone(),
-        sees: Observed::Endpoint(endpoint),
+        scope: ObserverTarget::Endpoint(endpoint),
     });
 }
 
@@ -100,14 +100,14 @@ fn admitted<'a>(name: &'a Name, lowering: &Lowering<'a>) -> impl Iterator<Item =
     let observers = lowering
         .declarations()
         .flat_map(|(_, declaration)| &declaration.observers);
-    observers.filter_map(move |observer| match &observer.sees {
-        Observed::Endpoint(endpoint) if observer.group == *name => Some(endpoint),
-        Observed::Endpoint(_) | Observed::Metrics | Observed::Readiness => None,
+    observers.filter_map(move |observer| match &observer.scope {
+        ObserverTarget::Endpoint(endpoint) if observer.group == *name => Some(endpoint),
+        ObserverTarget::Endpoint(_) | ObserverTarget::Metrics | ObserverTarget::Readiness => None,
     })
 }
 
 /// The members with the programs for both.
-pub(super) fn equipped(
+pub(super) fn with_scripts(
     mut members: Workload,
     patroni: &Patroni,
     lowering: &Lowering<'_>,
@@ -160,7 +160,7 @@ pub(super) fn probes(patroni: &Patroni, lowering: &Lowering<'_>) -> Vec<ClientPr
         .databases
         .iter()
         .map(|set| &set.value)
-        .filter(|own| own.source.is_none());
+        .filter(|item| item.source.is_none());
     let login = databases.find_map(|database| {
         let (role, variable, _) = logins
             .iter()
@@ -171,7 +171,7 @@ pub(super) fn probes(patroni: &Patroni, lowering: &Lowering<'_>) -> Vec<ClientPr
         return Vec::new();
     };
     let writable =
-        admitted(name, lowering).filter(|own| own.endpoint == POOL || own.endpoint == PRIMARY);
+        admitted(name, lowering).filter(|item| item.endpoint == POOL || item.endpoint == PRIMARY);
     let entries: std::collections::BTreeSet<_> = writable
         .filter_map(|endpoint| lowering.entry(endpoint))
         .collect();
@@ -189,7 +189,7 @@ pub(super) fn probes(patroni: &Patroni, lowering: &Lowering<'_>) -> Vec<ClientPr
             );
             probes.push(ClientProbe {
                 component: name.clone(),
-                what: format!("a write through {group}"),
+                description: format!("a write through {group}"),
                 member: member.clone(),
                 is_on_host: false,
                 command: ["sh", &script, &address]

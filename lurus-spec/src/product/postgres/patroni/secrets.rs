@@ -9,7 +9,7 @@ use crate::plan::{Symbol, Text, checked};
 use crate::product::postgres::patroni::Patroni;
 
 /// The end of a secret's name, the variable with it, and its purpose in both languages.
-const OWN: [(&str, &str, &str, &str); 4] = [
+const INTERNAL_SECRETS: [(&str, &str, &str, &str); 4] = [
     (
         "superuser-password",
         "PATRONI_SUPERUSER_PASSWORD",
@@ -39,7 +39,7 @@ const OWN: [(&str, &str, &str, &str); 4] = [
 impl Patroni {
     /// Passwords of the server's roles, and of the roles that Patroni itself uses.
     pub(in crate::product) fn secrets(&self) -> impl Iterator<Item = SecretDeclaration> {
-        let own = OWN.map(|(suffix, _, english, chinese)| {
+        let own = INTERNAL_SECRETS.map(|(suffix, _, english, chinese)| {
             SecretDeclaration::new(&self.meta, suffix, Words::new(english, chinese))
         });
         self.contents().secrets().into_iter().chain(own)
@@ -54,7 +54,7 @@ impl Patroni {
 
     /// The variables with the secrets that Patroni itself uses.
     pub(super) fn variables(&self) -> [(EnvName, Text); 4] {
-        OWN.map(|(suffix, variable, ..)| {
+        INTERNAL_SECRETS.map(|(suffix, variable, ..)| {
             let secret = Symbol::Secret(self.meta.secret(suffix));
             (checked(variable), secret.into())
         })

@@ -14,12 +14,12 @@ pub(in crate::product) struct Servers<'a> {
     pub(in crate::product) group: &'a Name,
     pub(in crate::product) base: &'static Base,
     /// Their part of a database that several groups share.
-    pub(in crate::product) share: Option<Share<'a>>,
+    pub(in crate::product) share: Option<CitusGroup<'a>>,
 }
 
 /// The part that a group has in a database of Citus.
 #[derive(Debug)]
-pub(in crate::product) struct Share<'a> {
+pub(in crate::product) struct CitusGroup<'a> {
     /// The group's number; the one of the coordinator is 0.
     pub(in crate::product) number: u32,
     pub(in crate::product) database: &'a SqlName,

@@ -25,7 +25,7 @@ pub(super) fn tags(
     )
 }
 
-pub(super) fn equipped(mut members: Workload, lowering: &Lowering<'_>) -> Workload {
+pub(super) fn with_scripts(mut members: Workload, lowering: &Lowering<'_>) -> Workload {
     if lowering.elections().is_none() {
         return members;
     }

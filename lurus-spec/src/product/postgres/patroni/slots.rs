@@ -150,7 +150,10 @@ fn slots(view: &View<'_>, report: &mut Report) {
             }
         }
         for Setting { value, origin } in &patroni.databases {
-            let all = value.publications.iter().find(|own| own.has_all_tables);
+            let all = value
+                .publications
+                .iter()
+                .find(|publication| publication.has_all_tables);
             if let (Some(all), Some(source)) = (all, &value.source) {
                 report.push(
                     SLOTS

@@ -6,7 +6,7 @@ use crate::literal::SecretName;
 use crate::plan::temporary_login::TemporaryLogin;
 
 /// PostgreSQL cuts longer names.
-const LONGEST_NAME: usize = 63;
+const MAX_NAME_LENGTH: usize = 63;
 
 pub(super) fn all(patroni: &Patroni, lowering: &Lowering<'_>) -> Vec<(SecretName, TemporaryLogin)> {
     let contents = patroni.contents();
@@ -21,7 +21,7 @@ pub(super) fn all(patroni: &Patroni, lowering: &Lowering<'_>) -> Vec<(SecretName
         if user == "monitor"
             || Some(user.as_str()) == pooler
             || replicates
-            || temporary.len() > LONGEST_NAME
+            || temporary.len() > MAX_NAME_LENGTH
         {
             return None;
         }

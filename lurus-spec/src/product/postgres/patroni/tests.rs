@@ -2,16 +2,16 @@
 
 use crate::component::{Check, Cluster, Component as _, EndpointRef};
 use crate::fixture::{
-    APP, DATA, NODES, cluster, codes, errors, file, inventory, inventory_with, on_one_engine, plan,
-    with_images,
+    APP, DATA, NODES, cluster, codes, errors, file, inventory, inventory_with, on_single_host,
+    plan, with_images,
 };
 use crate::literal::Name;
 use crate::model::{Described as _, Encryption, Inventory, Manual, OptionCost, Settings as _};
-use crate::plan::{Act, Body, Plan, ProcedureKind, checked};
+use crate::plan::{Body, MemberAction, Plan, ProcedureKind, checked};
 use crate::product::etcd::Etcd;
 use crate::product::haproxy::HaProxy;
 use crate::product::postgres::citus::Citus;
-use crate::product::postgres::common::tests::given;
+use crate::product::postgres::common::tests::resolved;
 use crate::product::postgres::common::{Postgres as _, SqlDatabase, SqlName, SqlUser};
 use crate::product::postgres::patroni::ACCESS;
 use crate::product::postgres::patroni::Patroni;
@@ -22,10 +22,14 @@ use crate::yaml::{Node, map, seq};
 
 /// A whole database: what a test makes of Patroni, with an etcd and a balancer around it.
 fn database(patroni: impl FnOnce(Patroni) -> Patroni) -> Cluster {
-    around(cluster(), Etcd::new("etcd").on(NODES), patroni)
+    cluster_with(cluster(), Etcd::new("etcd").on(NODES), patroni)
 }
 
-fn around(mut cluster: Cluster, etcd: Etcd, patroni: impl FnOnce(Patroni) -> Patroni) -> Cluster {
+fn cluster_with(
+    mut cluster: Cluster,
+    etcd: Etcd,
+    patroni: impl FnOnce(Patroni) -> Patroni,
+) -> Cluster {
     let etcd = cluster.add(etcd);
     let plain = Patroni::new("pg").on(NODES).etcd(&etcd);
     let pg = cluster.add(patroni(
@@ -50,9 +54,9 @@ fn a_member_in_another_data_centre_may_copy_the_primary() {
     let address = addresses.find(|address| is_data(&address.network)).unwrap();
     address.ip = "10.8.1.13".parse().unwrap();
     let site = Inventory::new(networks, hosts, site.images().to_vec());
-    let cluster = on_one_engine(Cluster::new("test", site).network(DATA));
+    let cluster = on_single_host(Cluster::new("test", site).network(DATA));
     let cluster = cluster.trusts(APP).trusts(DATA);
-    let cluster = around(cluster, Etcd::new("etcd").on(NODES), |pg| pg);
+    let cluster = cluster_with(cluster, Etcd::new("etcd").on(NODES), |pg| pg);
     assert_eq!(errors(&cluster), [""; 0]);
 }
 
@@ -106,7 +110,7 @@ fn members_are_spread() {
         ["error L0205"]
     );
     assert!(codes(&database(|pg| pg.synchronous_strict(true))).is_empty());
-    let development = around(cluster().disposable(), Etcd::new("etcd").on([one]), |pg| {
+    let development = cluster_with(cluster().disposable(), Etcd::new("etcd").on([one]), |pg| {
         pg.on([one])
     });
     assert!(codes(&development).is_empty());
@@ -131,7 +135,7 @@ fn the_lock_outlasts_its_renewal() {
 #[test]
 fn patroni_retries_for_longer_than_an_election_takes() {
     let etcd = Etcd::new("etcd").on(NODES).election_timeout("9s");
-    assert!(codes(&around(cluster(), etcd, |pg| pg)).is_empty());
+    assert!(codes(&cluster_with(cluster(), etcd, |pg| pg)).is_empty());
 }
 
 #[test]
@@ -146,8 +150,8 @@ fn the_image_is_built_of_known_versions() {
         let cluster = Cluster::new("test", with_images(&images))
             .network(crate::fixture::DATA)
             .trusts(crate::fixture::DATA);
-        let cluster = on_one_engine(cluster);
-        errors(&around(cluster, Etcd::new("etcd").on(NODES), |pg| pg))
+        let cluster = on_single_host(cluster);
+        errors(&cluster_with(cluster, Etcd::new("etcd").on(NODES), |pg| pg))
     };
     let ours = "ghcr.io/lurus/patroni:3.2.0-pg16";
     let older = "ghcr.io/lurus/patroni:3.2.0-pg15";
@@ -170,7 +174,7 @@ fn the_image_is_built_of_known_versions() {
 }
 
 /// What the rule about the access list finds in a plan.
-fn judged(plan: &Plan) -> Report {
+fn findings(plan: &Plan) -> Report {
     let mut report = Report::new();
     if let Check::Planned(check) = ACCESS.check {
         check(plan, &mut report);
@@ -196,10 +200,10 @@ fn with_list(mut plan: Plan, change: impl Fn(&mut Vec<Node>)) -> Plan {
 }
 
 /// How many mistakes the rule finds without the lines that have this word.
-fn mistakes_without(plan: &Plan, word: &str) -> usize {
+fn errors_without(plan: &Plan, word: &str) -> usize {
     let has = |line: &Node| line.any_string(&|text| text.contains(word));
     let without = with_list(plan.clone(), |lines| lines.retain(|line| !has(line)));
-    judged(&without).errors()
+    findings(&without).errors()
 }
 
 #[test]
@@ -207,12 +211,12 @@ fn the_access_list_is_read_back() {
     let cluster = database(|pg| pg);
     for target in ["local", "hosts"] {
         let plan = plan(&cluster, target);
-        assert!(judged(&plan).is_empty(), "{:?}", judged(&plan));
+        assert!(findings(&plan).is_empty(), "{:?}", findings(&plan));
         // Every line but the first is needed by someone, where each has an address of its own.
-        assert_eq!(mistakes_without(&plan, "host all postgres"), 1);
+        assert_eq!(errors_without(&plan, "host all postgres"), 1);
         // The member's own host, and each of three members.
-        assert_eq!(mistakes_without(&plan, " replicator "), 4);
-        assert_eq!(mistakes_without(&plan, " rewind "), 3);
+        assert_eq!(errors_without(&plan, " replicator "), 4);
+        assert_eq!(errors_without(&plan, " rewind "), 3);
         for line in [
             "host all all 0.0.0.0/0 scram-sha-256",
             "host all all all scram-sha-256",
@@ -220,12 +224,12 @@ fn the_access_list_is_read_back() {
             "nonsense",
         ] {
             let with = with_list(plan.clone(), |lines| lines.push(line.into()));
-            assert_eq!(judged(&with).errors(), 1, "{line}");
+            assert_eq!(findings(&with).errors(), 1, "{line}");
         }
     }
     // Replicator, rewind and HAProxy of the second host.
     let plan = plan(&cluster, "hosts");
-    assert_eq!(mistakes_without(&plan, "10.0.1.12/32"), 3);
+    assert_eq!(errors_without(&plan, "10.0.1.12/32"), 3);
 }
 
 #[test]
@@ -427,10 +431,10 @@ fn a_member_of_the_new_owner_needs_no_manual_step() {
     });
     let plan = plan(&cluster, "hosts");
     let costs = &plan.workload(&checked("pg")).unwrap().key_costs;
-    let former = costs
+    let previous = costs
         .iter()
         .find(|it| it.key == "owners.database.crm.lurus");
-    assert_eq!(former.unwrap().cost.to_string(), "nothing");
+    assert_eq!(previous.unwrap().cost.to_string(), "nothing");
 }
 
 /// The keys are those of the file, so that `diff` finds the cost of the one that changes.
@@ -461,7 +465,7 @@ fn a_connection_string_leads_to_what_stands_in_front() {
     let string = pg.primary().dsn("lurus_provider");
     // From a host that carries HAProxy: the one beside.
     assert_eq!(
-        given(&cluster, "local", "etcd", &string),
+        resolved(&cluster, "local", "etcd", &string),
         "postgresql://lurus:<Secret(SecretName(\"pg-app-password\"))>@<Beside(Name(\"haproxy\"), \"write\")>/lurus_provider?sslmode=disable"
     );
     let value = pg.replica().dsn("lurus_provider");
@@ -507,7 +511,7 @@ fn each_user_is_let_in_to_its_databases_and_has_a_connection_string() {
     let pg = Patroni::new("pg").reference();
     let anna = pg.replica().user("anna").dsn("lurus_provider");
     assert_eq!(
-        given(&cluster, "local", "etcd", &anna),
+        resolved(&cluster, "local", "etcd", &anna),
         "postgresql://anna:<Secret(SecretName(\"pg-user-anna-password\"))>@<Beside(Name(\"haproxy\"), \"read\")>/lurus_provider?sslmode=disable"
     );
     assert_eq!(pg.primary().user("anna smith").dsn("x").refused().len(), 1);
@@ -585,11 +589,11 @@ fn the_last_member_comes_and_goes() {
     let procedures = plan.operations[&checked::<Name>("pg")].iter();
     let growing = procedures.filter(|procedure| procedure.kind == ProcedureKind::Resize);
     let steps = growing.flat_map(|procedure| &procedure.steps);
-    let typed = steps.flat_map(|step| &step.acts).map(|(member, act)| {
-        let Act::Run(words) = act else {
+    let typed = steps.flat_map(|step| &step.actions).map(|(member, act)| {
+        let MemberAction::Run(args) = act else {
             panic!("{act:?}");
         };
-        format!("{member}: {}", words.join(" "))
+        format!("{member}: {}", args.join(" "))
     });
     let typed: Vec<String> = typed.collect();
     let patronictl = "pg-1: patronictl -c /etc/patroni/patroni.yml";
@@ -613,7 +617,7 @@ fn quorum_commit_needs_three_members_and_patroni_4_and_comes_after_the_restarts(
         let mut site = cluster();
         site.inventory =
             inventory_with(&[("patroni", &format!("ghcr.io/lurus/patroni:{tag}-pg16"))]);
-        let cluster = around(site, Etcd::new("etcd").on(NODES), |pg| {
+        let cluster = cluster_with(site, Etcd::new("etcd").on(NODES), |pg| {
             pg.on(NODES[..members].to_vec())
         });
         let text = file(&cluster, "hosts/node-1/config/pg-1/patroni/patroni.yml");
@@ -625,7 +629,7 @@ fn quorum_commit_needs_three_members_and_patroni_4_and_comes_after_the_restarts(
         let plan = plan(&cluster, "hosts");
         let mut costs = plan.workload(&checked("pg")).unwrap().key_costs.iter();
         let cost = &costs
-            .find(|own| own.key.ends_with(".synchronous_mode"))
+            .find(|cost_entry| cost_entry.key.ends_with(".synchronous_mode"))
             .unwrap()
             .cost;
         assert!(
@@ -636,7 +640,9 @@ fn quorum_commit_needs_three_members_and_patroni_4_and_comes_after_the_restarts(
         let is_strict = members > 2;
         assert!(text.contains(&format!("synchronous_mode_strict: {is_strict}\n")));
         let mut costs = plan.workload(&checked("pg")).unwrap().key_costs.iter();
-        let strict = costs.find(|own| own.key.ends_with("_strict")).unwrap();
+        let strict = costs
+            .find(|cost_entry| cost_entry.key.ends_with("_strict"))
+            .unwrap();
         assert!(
             matches!(&strict.cost, crate::plan::Cost::Steps(steps) if steps.last.is_some() == is_strict && steps.first.is_some() != is_strict)
         );

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use crate::component::Lowering;
 use crate::literal::Name;
-use crate::plan::{Details, Procedure, runbook, runbook_words};
+use crate::plan::{Details, Procedure, quote_for_runbook, runbook};
 
 const ENGLISH: &str = include_str!("timelines.md.hbs");
 
@@ -44,6 +44,6 @@ fn data(name: &Name, groups: &[Name], lowering: &Lowering<'_>) -> Option<Value> 
         "groups": groups.collect::<Option<Vec<Value>>>()?,
         "backup": format!("{backups}-{name}"),
         // Citus members do not have this file.
-        "members_py": runbook_words(["python3", "-c", include_str!("members.py")]),
+        "members_py": quote_for_runbook(["python3", "-c", include_str!("members.py")]),
     }))
 }

@@ -2,12 +2,12 @@
 
 use std::any::Any;
 
-use super::configuration::{knows_quorum, quorum};
+use super::configuration::{quorum, supports_quorum};
 use super::{Patroni, Servers};
-use crate::component::{Pause, Site, name_of};
+use crate::component::{FailoverTime, Site, name_of};
 use crate::literal::{Duration, Name};
 use crate::model::Setting;
-use crate::plan::Derived;
+use crate::plan::DerivedValue;
 use crate::product::etcd::Etcd;
 use crate::product::postgres::common::image::POSTGRES;
 
@@ -61,8 +61,8 @@ impl Patroni {
     }
 
     /// Whether it would use quorum commit with enough members.
-    pub(super) fn knows_quorum_commit(&self, site: &Site<'_>) -> bool {
-        !self.is_sharded(site) && knows_quorum(&self.only_group(), site)
+    pub(super) fn supports_quorum_commit(&self, site: &Site<'_>) -> bool {
+        !self.is_sharded(site) && supports_quorum(&self.only_group(), site)
     }
 
     /// Whether a claimed failure can leave the primary with fewer standbys than have to confirm a commit. Commits then wait until the
@@ -76,7 +76,7 @@ impl Patroni {
         site.described.survives.iter().any(|claim| {
             claim.value.within.is_some()
                 && !claim.value.except.contains(&self.meta.name.value)
-                && claim.value.most_lost(&hosts, site.inventory) > spare
+                && claim.value.max_lost(&hosts, site.inventory) > spare
         })
     }
 
@@ -154,7 +154,7 @@ impl Patroni {
         probe + 3 * (probe + probe / 3)
     }
 
-    pub(in crate::product) fn pause(&self, site: &Site<'_>) -> Pause {
+    pub(in crate::product) fn pause(&self, site: &Site<'_>) -> FailoverTime {
         let [ttl, wait, retry] = self.times(site).map(|set| set.value);
         let rerouting = self.claim(site).map_or(USUAL_REROUTING, |_| REROUTING);
         let mut steps = vec![
@@ -177,40 +177,40 @@ impl Patroni {
         }
 
         let stall = (retry.as_secs() + 1).min(ttl.as_secs().saturating_sub(wait.as_secs()));
-        let mut price = vec![format!(
+        let mut tradeoffs = vec![format!(
             "a primary that stalls or is cut off for more than {stall}s may lose its role"
         )];
         if !self.is_sharded(site) {
             let hang = self.hang_timeout(site);
-            price.push(format!(
+            tradeoffs.push(format!(
                 "one that accepts no connection for {hang}s is killed"
             ));
         }
         let start = self.start_timeout(site);
-        price.push(format!(
+        tradeoffs.push(format!(
             "one that takes more than {start} to recover from a crash is replaced"
         ));
         let overlap = (3 * retry.as_secs()).saturating_sub(ttl.as_secs());
         if overlap > 0 {
-            price.push(format!(
+            tradeoffs.push(format!(
                 "clients that are cut off with it may read stale data for about {overlap}s"
             ));
         }
 
-        let mut leaves_out = vec!["WAL that the standby has yet to replay"];
+        let mut exclusions = vec!["WAL that the standby has yet to replay"];
         if self.etcd.is_none() {
-            leaves_out.push("an election timeout above 1s in the external etcd");
+            exclusions.push("an election timeout above 1s in the external etcd");
         }
-        Pause {
+        FailoverTime {
             steps,
-            leaves_out,
-            price,
-            remedy: self.remedy(site).map(str::to_owned),
-            ..Pause::default()
+            exclusions,
+            tradeoffs,
+            fix_advice: self.fix_advice(site).map(str::to_owned),
+            ..FailoverTime::default()
         }
     }
 
-    fn remedy(&self, site: &Site<'_>) -> Option<&'static str> {
+    fn fix_advice(&self, site: &Site<'_>) -> Option<&'static str> {
         let [ttl, ..] = self.times(site);
         if self.is_sharded(site) {
             None
@@ -226,7 +226,7 @@ impl Patroni {
         }
     }
 
-    pub(super) fn derived_timers(&self, site: &Site<'_>) -> Vec<Derived> {
+    pub(super) fn derived_timers(&self, site: &Site<'_>) -> Vec<DerivedValue> {
         let Some(claim) = self.lossless_claim(site) else {
             return Vec::new();
         };
@@ -240,7 +240,7 @@ impl Patroni {
         ];
         let derived = timers.into_iter().filter(|(.., written)| written.is_none());
         derived
-            .map(|(key, time, _)| Derived::new(key, time.as_secs(), &why, &[]))
+            .map(|(key, time, _)| DerivedValue::new(key, time.as_secs(), &why, &[]))
             .collect()
     }
 }

@@ -3,7 +3,7 @@
 use crate::component::Lowering;
 use crate::literal::Name;
 use crate::localization::Words;
-use crate::plan::{Comparison, Rotation};
+use crate::plan::{DriftCheck, Rotation};
 use crate::product::postgres::common::rotation::Servers;
 use crate::product::postgres::common::scripts;
 use crate::product::postgres::streaming::Streaming;
@@ -14,7 +14,7 @@ fn members(streaming: &Streaming, lowering: &Lowering<'_>) -> Vec<Name> {
     members.map(|member| member.name.clone()).collect()
 }
 
-pub(super) fn comparisons(streaming: &Streaming, lowering: &Lowering<'_>) -> Vec<Comparison> {
+pub(super) fn comparisons(streaming: &Streaming, lowering: &Lowering<'_>) -> Vec<DriftCheck> {
     scripts::comparisons(
         Words::new(
             "PostgreSQL roles and databases",
@@ -40,7 +40,7 @@ pub(in crate::product) fn servers(members: Vec<Name>) -> Servers {
 pub(super) fn rotations(streaming: &Streaming, lowering: &Lowering<'_>) -> Vec<Rotation> {
     let servers = servers(members(streaming, lowering));
     let replication = streaming.meta.secret("replication-password");
-    let own = servers.own(replication, "REPLICATION_PASSWORD");
+    let own = servers.internal_rotation(replication, "REPLICATION_PASSWORD");
     let of_contents = servers.of_contents(&streaming.contents(), lowering);
     of_contents.into_iter().chain([own]).collect()
 }

@@ -11,10 +11,10 @@ use crate::plan::{
     checked,
 };
 use crate::product::postgres::common::image::{
-    POSTGRES, of_server, recipe, without_anonymous_volume,
+    POSTGRES, dockerfile, of_server, without_anonymous_volume,
 };
 use crate::product::postgres::common::owners::{self, Databases};
-use crate::product::postgres::common::scripts::{self, Particulars};
+use crate::product::postgres::common::scripts::{self, MemberOptions};
 use crate::product::postgres::common::{
     Postgres as _, SQL, Sizes, activity, archive, console, monitoring, settings, tls,
 };
@@ -73,7 +73,8 @@ fn chosen(streaming: &Streaming, sizes: &Sizes) -> Vec<String> {
         .chain(&streaming.parameters)
         .map(|set| &set.value);
     let parameters = parameters.filter(|parameter| !parameter.is(settings::LIBRARIES));
-    let lines = parameters.map(|own| settings::line(own.name.as_str(), own.value.as_str()));
+    let lines = parameters
+        .map(|candidate| settings::line(candidate.name.as_str(), candidate.value.as_str()));
     cache.into_iter().chain(lines).chain(needed).collect()
 }
 
@@ -158,7 +159,7 @@ pub(super) fn lower(streaming: &Streaming, lowering: &Lowering<'_>) -> Vec<Workl
     // A list of names, because a consumer of logical replication must not count as a standby.
     let names = lowering.members(name).iter();
     let names = Vec::from_iter(names.map(|member| format!("\"{}\"", member.name)));
-    let particulars = Particulars {
+    let particulars = MemberOptions {
         needs_standby: streaming.is_synchronous(),
         synchronous: format!("ANY 1 ({})", names.join(", ")),
         probe_timeout: None,
@@ -166,7 +167,7 @@ pub(super) fn lower(streaming: &Streaming, lowering: &Lowering<'_>) -> Vec<Workl
         rest: None,
         members: &[("replicator", "REPLICATION_PASSWORD")],
         settings: None,
-        databases: Databases::Own,
+        databases: Databases::CreatedByMember,
     };
     let kept = scripts::files(&contents, particulars, lowering);
     // A platform routes reads to the members that are ready. Elsewhere, a stale standby still counts as running.
@@ -174,7 +175,7 @@ pub(super) fn lower(streaming: &Streaming, lowering: &Lowering<'_>) -> Vec<Workl
     let by_platform = lowering.site.does(PlatformService::Balancing);
     let is_current = is_current.into_iter().filter(|_| by_platform);
     let mut members = Workload {
-        build: recipe(&POSTGRES, &lowering.site).filter(|_| built),
+        build: dockerfile(&POSTGRES, &lowering.site).filter(|_| built),
         user: Some("postgres".to_owned()),
         command: [
             "sh",
@@ -208,7 +209,7 @@ pub(super) fn lower(streaming: &Streaming, lowering: &Lowering<'_>) -> Vec<Workl
                 ),
             ],
         }],
-        key_costs: owners::key_costs(&contents, Databases::Own),
+        key_costs: owners::key_costs(&contents, Databases::CreatedByMember),
         console: Some(console(&contents)),
         migration_diagnosis: Some(scripts::lock_report(MOUNT)),
         // Each replication scheme has its own volume name, so that it never takes data of another scheme for its own.

@@ -24,15 +24,15 @@ use crate::model::{
     ChangeCosts, Described as _, HostRef, Inventory, Meta, Refused, Setting, Upgrade,
 };
 use crate::plan::{
-    Ask, ClientAccess, Comparison, Details, Encrypted, PortName, Probe, Procedure, RoleHolder,
-    Rotation, Workload,
+    Ask, ClientAccess, Details, DriftCheck, EncryptionState, PortName, Probe, Procedure,
+    RoleHolder, Rotation, Workload,
 };
 use crate::product::postgres::common::extensions::{self, Source};
 use crate::product::postgres::common::image::POSTGRES;
 use crate::product::postgres::common::leftover::LEFTOVERS;
 use crate::product::postgres::common::{
-    Contents, Limits, PRIMARY, ParameterName, Postgres, Promises, REPLICA, SQL, Scheme, Server,
-    ServerParameter, Sizes, SqlDatabase, SqlName, SqlUser, UPGRADE, archive, database,
+    Contents, ExternalGuarantees, HaMode, Limits, PRIMARY, ParameterName, Postgres, REPLICA, SQL,
+    Server, ServerParameter, Sizes, SqlDatabase, SqlName, SqlUser, UPGRADE, archive, database,
     monitoring as postgres, refused, settings, tls, with_servers,
 };
 use crate::report::Origin;
@@ -73,7 +73,7 @@ with_servers! {
 }
 
 impl Postgres for StreamingRef {
-    const SCHEME: Scheme = Scheme::Declared;
+    const SCHEME: HaMode = HaMode::Declared;
 }
 
 impl Streaming {
@@ -83,7 +83,7 @@ impl Streaming {
             contents: self.contents(),
             roles: &self.roles,
             parameters: &self.parameters,
-            scheme: Scheme::Declared,
+            scheme: HaMode::Declared,
             synchronous: self.is_synchronous(),
             image: Some((&POSTGRES, self.image_name(site))),
             sizes: Some(self.sizes()),
@@ -143,7 +143,7 @@ impl Component for Streaming {
         let holder = self.holder(&members).map(|member| member.name.clone());
         let endpoints = self.contents().endpoints(limits.free, site);
         let endpoints = endpoints.map(|endpoint| Endpoint {
-            held: match &*endpoint.name {
+            role_holder: match &*endpoint.name {
                 PRIMARY => holder.clone().map(RoleHolder::By),
                 // The primary is never behind, so it can serve these reads too.
                 REPLICA => Some(RoleHolder::All),
@@ -173,7 +173,7 @@ impl Component for Streaming {
                 flushes: true,
                 ready: Some(Probe {
                     port: SQL.into(),
-                    asks: Ask::Tcp,
+                    check: Ask::Tcp,
                 }),
                 ..Group::new(name.clone(), members)
             }],
@@ -243,7 +243,7 @@ impl Component for Streaming {
         Speaks::Tls
     }
 
-    fn encrypted(&self, lowering: &Lowering<'_>) -> Encrypted {
+    fn encrypted(&self, lowering: &Lowering<'_>) -> EncryptionState {
         tls::encrypted(std::slice::from_ref(&self.meta.name.value), lowering)
     }
 
@@ -254,7 +254,7 @@ impl Component for Streaming {
     fn client_access(&self, lowering: &Lowering<'_>) -> Vec<ClientAccess> {
         let pg = self.reference().postgres();
         let contents = self.contents();
-        let access = contents.client_access(&pg, lowering, Promises::default());
+        let access = contents.client_access(&pg, lowering, ExternalGuarantees::default());
         access.into_iter().collect()
     }
 
@@ -270,11 +270,13 @@ impl Component for Streaming {
     }
 
     fn refused(&self) -> Vec<&Refused> {
-        let own = self.meta.refused.iter();
-        own.chain(refused(&self.databases, &self.users)).collect()
+        let refusals = self.meta.refused.iter();
+        refusals
+            .chain(refused(&self.databases, &self.users))
+            .collect()
     }
 
-    fn comparisons(&self, lowering: &Lowering<'_>) -> Vec<Comparison> {
+    fn comparisons(&self, lowering: &Lowering<'_>) -> Vec<DriftCheck> {
         changes::comparisons(self, lowering)
     }
 

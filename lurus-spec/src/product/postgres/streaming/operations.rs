@@ -17,7 +17,7 @@ pub(super) fn automate(streaming: &Streaming, lowering: &Lowering<'_>, details: 
 }
 
 pub(super) fn operations(streaming: &Streaming, lowering: &Lowering<'_>) -> Vec<Procedure> {
-    let mut all = own(streaming, lowering);
+    let mut all = specific_procedures(streaming, lowering);
     all.extend(copy::operations(
         &streaming.meta.name.value,
         SCRIPTS,
@@ -26,7 +26,7 @@ pub(super) fn operations(streaming: &Streaming, lowering: &Lowering<'_>) -> Vec<
     all
 }
 
-fn own(streaming: &Streaming, lowering: &Lowering<'_>) -> Vec<Procedure> {
+fn specific_procedures(streaming: &Streaming, lowering: &Lowering<'_>) -> Vec<Procedure> {
     let primary = lowering
         .endpoint(&streaming.reference().postgres().primary())
         .and_then(Endpoint::holder);

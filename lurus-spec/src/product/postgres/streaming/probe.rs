@@ -1,6 +1,6 @@
 //! The probe of a primary and its standbys, and its alert.
 
-use crate::component::monitoring::{Observed, Observer, RuleGroup};
+use crate::component::monitoring::{Observer, ObserverTarget, RuleGroup};
 use crate::component::{Declaration, Endpoint, Lowering, Site};
 use crate::model::Described as _;
 use crate::plan::{ClientProbe, Member, Text};
@@ -13,9 +13,9 @@ pub(super) fn declare(declaration: &mut Declaration, streaming: &Streaming, site
     let name = &streaming.meta.name.value;
     declaration.observers.push(Observer {
         group: name.clone(),
-        sees: Observed::Endpoint(streaming.reference().postgres().primary()),
+        scope: ObserverTarget::Endpoint(streaming.reference().postgres().primary()),
     });
-    if site.hosts_told {
+    if site.exports_host_metrics {
         let action = "Applications cannot connect or commit. `cargo xtask status` prints the error that they get.";
         let group = RuleGroup::of(name)
             .procedures(&[("PostgresWritesFail", "no-connections")])
@@ -42,7 +42,7 @@ pub(super) fn all(streaming: &Streaming, lowering: &Lowering<'_>) -> Vec<ClientP
     };
     let write = |member: &Member, what: &str, host: &str, port: u16| ClientProbe {
         component: name.clone(),
-        what: what.to_owned(),
+        description: what.to_owned(),
         member: member.clone(),
         is_on_host: false,
         command: inline_script(

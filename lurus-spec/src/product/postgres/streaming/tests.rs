@@ -5,7 +5,7 @@ use crate::component::monitoring::EXPORTED;
 use crate::fixture::{NODES, cluster, codes, file, plan};
 use crate::literal::Name;
 use crate::model::{ImageRef, Loss};
-use crate::plan::{Act, Procedure, checked};
+use crate::plan::{MemberAction, Procedure, checked};
 use crate::product::backups::Backups;
 use crate::product::haproxy::HaProxy;
 use crate::product::pgbouncer::PgBouncer;
@@ -24,10 +24,10 @@ fn the_templates_read_what_they_are_given() {
         chosen: vec![String::new()],
         ..Configuration::default()
     };
-    let mut mistakes = check_against(include_str!("postgresql.conf.hbs"), &configuration);
-    mistakes.extend(check_against(include_str!("pg_hba.conf.hbs"), &list));
-    mistakes.extend(check_against(include_str!("server.sh.hbs"), &start));
-    assert!(mistakes.is_empty(), "{mistakes:?}");
+    let mut errors = check_against(include_str!("postgresql.conf.hbs"), &configuration);
+    errors.extend(check_against(include_str!("pg_hba.conf.hbs"), &list));
+    errors.extend(check_against(include_str!("server.sh.hbs"), &start));
+    assert!(errors.is_empty(), "{errors:?}");
 }
 
 fn streaming() -> Streaming {
@@ -35,7 +35,7 @@ fn streaming() -> Streaming {
 }
 
 /// What a test makes of it, with a balancer and a pool in front.
-fn in_front(mut cluster: Cluster, streaming: Streaming) -> Cluster {
+fn with_proxies(mut cluster: Cluster, streaming: Streaming) -> Cluster {
     let pg = cluster.add(streaming);
     cluster.add(HaProxy::new("haproxy").on(NODES).postgres(&pg));
     cluster.add(PgBouncer::new("pgbouncer").on(NODES).postgres(&pg));
@@ -45,7 +45,7 @@ fn in_front(mut cluster: Cluster, streaming: Streaming) -> Cluster {
 #[test]
 fn writes_go_to_the_declared_primary_and_reads_to_the_others() {
     let path = "hosts/node-1/config/haproxy-1/haproxy/haproxy.cfg";
-    let config = |streaming| file(&in_front(cluster(), streaming), path);
+    let config = |streaming| file(&with_proxies(cluster(), streaming), path);
     let second = config(streaming().primary(NODES[1]));
     let (writes, reads) = second.split_once("\nbackend postgres_ro\n").unwrap();
     let servers = |text: &str| text.matches("    server pg-").count();
@@ -67,7 +67,7 @@ fn commits_need_a_standby_from_three_members_on_or_by_choice() {
         (two(), false),
         (two().synchronous(true), true),
     ] {
-        let cluster = in_front(cluster(), pg);
+        let cluster = with_proxies(cluster(), pg);
         let member = file(&cluster, "local/config/pg-1/postgresql/member.sh");
         assert_eq!(member.contains("\nneeds_standby=true\n"), needs);
     }
@@ -76,7 +76,7 @@ fn commits_need_a_standby_from_three_members_on_or_by_choice() {
 #[test]
 fn a_lost_primary_is_not_replaced() {
     let claim = cluster().survives(Loss::of(1).hosts());
-    let report = crate::check::check(&in_front(claim, streaming())).unwrap_err();
+    let report = crate::check::check(&with_proxies(claim, streaming())).unwrap_err();
     let help = "accept the downtime, with `.except(&pg)` in the claim: nothing replaces `pg-1` automatically";
     let mut helps = report.iter().filter_map(|finding| finding.help.as_deref());
     assert!(helps.any(|said| said == help), "{report:?}");
@@ -84,7 +84,7 @@ fn a_lost_primary_is_not_replaced() {
 
 #[test]
 fn its_memory_holds_its_cache_and_its_connections() {
-    let with = |streaming: Streaming| codes(&in_front(cluster(), streaming));
+    let with = |streaming: Streaming| codes(&with_proxies(cluster(), streaming));
     assert!(with(streaming().memory("4GiB").max_connections(400)).is_empty());
     assert_eq!(with(streaming().max_connections(400)), ["error L0507"]);
 }
@@ -96,7 +96,7 @@ fn each_member_is_watched_where_metrics_are_collected() {
         let mut workloads = plan.workloads.into_iter();
         workloads.find(|workload| workload.name.as_str() == "pg-exporter")
     };
-    let mut cluster = in_front(cluster(), streaming().exporter_port(9287));
+    let mut cluster = with_proxies(cluster(), streaming().exporter_port(9287));
     assert!(exporters(&cluster).is_none());
     cluster.add(Prometheus::new("prometheus").on(NODES));
     let exporters = exporters(&cluster).expect("exporters");
@@ -114,7 +114,7 @@ fn each_member_is_watched_where_metrics_are_collected() {
 
 #[test]
 fn the_files_of_a_target() {
-    let cluster = in_front(cluster(), streaming());
+    let cluster = with_proxies(cluster(), streaming());
     for name in ["pg_hba.conf", "postgresql.conf", "server.sh"] {
         let path = format!("local/config/pg-1/postgresql/{name}");
         insta::assert_snapshot!(name, file(&cluster, &path));
@@ -123,7 +123,7 @@ fn the_files_of_a_target() {
 
 #[test]
 fn programs_outside_are_promised_nothing_that_a_lost_primary_takes_along() {
-    let cluster = in_front(cluster(), streaming());
+    let cluster = with_proxies(cluster(), streaming());
     let clients = file(&cluster, "local/clients.json");
     assert!(clients.contains("\"synchronous\": false"), "{clients}");
     assert!(!clients.contains("cluster_status"), "{clients}");
@@ -144,14 +144,16 @@ fn only_the_archive_has_settings_in_a_file_of_its_own() {
 
 #[test]
 fn the_book_compares_standbys_before_it_promotes_one() {
-    let cluster = in_front(cluster(), streaming());
+    let cluster = with_proxies(cluster(), streaming());
     let plan = plan(&cluster, "hosts");
     let procedures = plan.operations[&checked::<Name>("pg")].iter();
     let typed = |procedure: &Procedure| {
-        let acts = procedure.steps.iter().flat_map(|step| &step.acts);
+        let acts = procedure.steps.iter().flat_map(|step| &step.actions);
         let queries = acts.filter_map(|(member, act)| {
-            let Act::Run(words) = act else { return None };
-            Some(format!("{member}: {}", words.last()?))
+            let MemberAction::Run(args) = act else {
+                return None;
+            };
+            Some(format!("{member}: {}", args.last()?))
         });
         queries.collect::<Vec<String>>()
     };

@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use crate::component::Lowering;
 use crate::localization::Words;
 use crate::model::Encryption;
-use crate::plan::{Comparison, Encrypted, Order};
+use crate::plan::{DriftCheck, EncryptionState, MemberCommand};
 use crate::product::redis::cluster::{RedisCluster, layout};
 use crate::product::redis::common::{changes::compared, tls};
 
-pub(super) fn comparison(redis: &RedisCluster, lowering: &Lowering<'_>) -> Comparison {
+pub(super) fn comparison(redis: &RedisCluster, lowering: &Lowering<'_>) -> DriftCheck {
     let name = &redis.meta.name.value;
     let mut shards: BTreeMap<u32, Vec<String>> = BTreeMap::new();
     let copies = layout(redis.wish(), &lowering.site);
@@ -40,7 +40,7 @@ pub(super) fn comparison(redis: &RedisCluster, lowering: &Lowering<'_>) -> Compa
 }
 
 /// The bus has one port, for one kind. So all members change it while they run, before the first of them starts anew.
-pub(super) fn encrypted(redis: &RedisCluster, lowering: &Lowering<'_>) -> Encrypted {
+pub(super) fn encrypted(redis: &RedisCluster, lowering: &Lowering<'_>) -> EncryptionState {
     let name = &redis.meta.name.value;
     let turn = |at: Encryption, to: &str| {
         if lowering.site.encryption(name) != at {
@@ -48,16 +48,20 @@ pub(super) fn encrypted(redis: &RedisCluster, lowering: &Lowering<'_>) -> Encryp
         }
         let peers = lowering.peers(name, tls::TLS);
         let script = tls::script(Encryption::Accepted, include_str!("turn.sh.hbs"));
-        let words = ["sh", "-c", &script, "turn.sh", to].map(str::to_owned);
-        let words = words
+        let args = ["sh", "-c", &script, "turn.sh", to].map(str::to_owned);
+        let args = args
             .into_iter()
             .chain(peers.iter().map(ToString::to_string));
-        Vec::from_iter(peers.first().map(|first| Order::new(&first.name, words)))
+        Vec::from_iter(
+            peers
+                .first()
+                .map(|first| MemberCommand::new(&first.name, args)),
+        )
     };
-    Encrypted {
+    EncryptionState {
         rising: turn(Encryption::Accepted, "yes"),
         falling: turn(Encryption::Offered, "no"),
-        plain_clients: tls::plain_clients(name, lowering),
-        ..Encrypted::default()
+        plaintext_clients: tls::plaintext_clients(name, lowering),
+        ..EncryptionState::default()
     }
 }

@@ -6,13 +6,13 @@ use crate::component::{Check, Declaration, GroupMember, Rule, View, ticked};
 use crate::literal::Duration;
 use crate::model::{HostRef, Setting};
 use crate::product::redis::cluster::RedisCluster;
-use crate::product::redis::cluster::placement::MOST_NODES;
+use crate::product::redis::cluster::placement::MAX_NODES;
 use crate::product::redis::common::{BUFFERS, directive_check, eviction, server, tls};
 use crate::report::{Diagnostic, Origin, Report};
 
 /// The rules of this product, by code.
 pub(in crate::product) const RULES: &[Rule] = &[
-    COPIES_ARE_APART,
+    ANTI_AFFINITY,
     BUSES_HAVE_PORTS,
     MEMORY_IS_ENOUGH,
     MEMBERS_HAVE_TIME,
@@ -20,7 +20,7 @@ pub(in crate::product) const RULES: &[Rule] = &[
     SHARDS_REMAIN,
 ];
 
-const COPIES_ARE_APART: Rule = Rule {
+const ANTI_AFFINITY: Rule = Rule {
     code: "L0208",
     ensures: "Ensure a Redis Cluster has at least three masters on separate hosts, each with a replica on another host.",
     explain: "\
@@ -37,7 +37,7 @@ be placed once. Shards count from 1.
 
 A cluster has at most 1000 nodes, including replicas.",
     source: "Redis Cluster specification: replica election and promotion, \"up to 1000 nodes\"; observed with Redis 7.0: after two of three masters are lost at once, the cluster stays in cluster_state:fail",
-    check: Check::Described(copies_are_apart),
+    check: Check::Described(check_anti_affinity),
 };
 
 const BUSES_HAVE_PORTS: Rule = Rule {
@@ -111,28 +111,28 @@ moved the keys. Then remove the emptied shards from the description, and `.empti
     check: Check::Described(shards_remain),
 };
 
-fn copies_are_apart(view: &View<'_>, report: &mut Report) {
+fn check_anti_affinity(view: &View<'_>, report: &mut Report) {
     for (redis, declaration) in view.all::<RedisCluster>() {
-        if let Some(alone) = alone(redis) {
+        if let Some(alone) = single_host_error(redis) {
             report.push(alone);
             continue;
         }
         let numbers = numbers(redis);
         // Placement is checked only if the size of the cluster is valid.
         if numbers.is_empty() {
-            report.extend(by_hand(redis));
-            report.extend(together(redis, declaration));
+            report.extend(manual_placement_errors(redis));
+            report.extend(colocation_errors(redis, declaration));
         }
         report.extend(numbers);
     }
 }
 
 fn finding(title: String) -> Diagnostic {
-    COPIES_ARE_APART.error(title)
+    ANTI_AFFINITY.error(title)
 }
 
 /// One host is too few, whatever the numbers of shards and replicas are.
-fn alone(redis: &RedisCluster) -> Option<Diagnostic> {
+fn single_host_error(redis: &RedisCluster) -> Option<Diagnostic> {
     let on = redis.meta.on.as_ref()?;
     let [host] = on.value.as_slice() else {
         return None;
@@ -151,14 +151,14 @@ fn alone(redis: &RedisCluster) -> Option<Diagnostic> {
 fn numbers(redis: &RedisCluster) -> Vec<Diagnostic> {
     let name = &redis.meta.name;
     let origin = |set: &Option<Setting<u32>>| redis.meta.blame(set.as_ref());
-    let wish = redis.wish();
+    let request = redis.wish();
     let mut findings = Vec::new();
-    if wish.shards < 3 {
+    if request.shards < 3 {
         findings.push(
             finding(format!(
                 "`{}` has {} but needs at least 3",
                 name.value,
-                count(wish.shards, "master")
+                count(request.shards, "master")
             ))
             .primary(
                 origin(&redis.shards),
@@ -167,7 +167,7 @@ fn numbers(redis: &RedisCluster) -> Vec<Diagnostic> {
             .help("write `.shards(3)` or more"),
         );
     }
-    if wish.replicas < 1 {
+    if request.replicas < 1 {
         findings.push(
             finding(format!("the masters of `{}` have no replicas", name.value))
                 .primary(
@@ -177,8 +177,8 @@ fn numbers(redis: &RedisCluster) -> Vec<Diagnostic> {
                 .help("write `.replicas(1)` or more"),
         );
     }
-    let nodes = u64::from(redis.all_shards()) * (u64::from(wish.replicas) + 1);
-    if nodes > u64::from(MOST_NODES) {
+    let nodes = u64::from(redis.all_shards()) * (u64::from(request.replicas) + 1);
+    if nodes > u64::from(MAX_NODES) {
         findings.push(
             finding(format!(
                 "`{}` has {nodes} members, more than Redis Cluster supports",
@@ -187,22 +187,22 @@ fn numbers(redis: &RedisCluster) -> Vec<Diagnostic> {
             .primary(origin(&redis.shards), count(redis.all_shards(), "shard"))
             .primary(
                 origin(&redis.replicas),
-                count(wish.replicas, "replica") + " each",
+                count(request.replicas, "replica") + " each",
             )
             .help(format!(
-                "lower `.shards` or `.replicas` to have at most {MOST_NODES} members"
+                "lower `.shards` or `.replicas` to have at most {MAX_NODES} members"
             )),
         );
     }
     findings
 }
 
-fn by_hand(redis: &RedisCluster) -> Vec<Diagnostic> {
+fn manual_placement_errors(redis: &RedisCluster) -> Vec<Diagnostic> {
     let name = &redis.meta.name.value;
-    let wish = redis.wish();
+    let request = redis.wish();
     let mut findings = Vec::new();
     let mut seen: BTreeMap<u32, &Origin> = BTreeMap::new();
-    for Setting { value, origin } in wish.by_hand {
+    for Setting { value, origin } in request.manual {
         let shard = value.shard;
         if !(1..=redis.all_shards()).contains(&shard) {
             findings.push(
@@ -214,7 +214,7 @@ fn by_hand(redis: &RedisCluster) -> Vec<Diagnostic> {
                     .help("place a shard that exists, or leave `.place` out"),
             );
         }
-        let copies = u64::from(wish.replicas) + 1;
+        let copies = u64::from(request.replicas) + 1;
         let hosts = value.hosts.len();
         if u64::try_from(hosts).is_ok_and(|hosts| hosts > copies) {
             findings.push(
@@ -241,11 +241,11 @@ fn by_hand(redis: &RedisCluster) -> Vec<Diagnostic> {
 }
 
 /// Help for what `.place` puts on one host.
-const PLACED_APART: &str =
+const ANTI_AFFINITY_HELP: &str =
     "put each node on a different host, or leave `.place` out to let the compiler place them";
 
 /// Hosts that carry two masters, or two copies of one shard.
-fn together(redis: &RedisCluster, declaration: &Declaration) -> Vec<Diagnostic> {
+fn colocation_errors(redis: &RedisCluster, declaration: &Declaration) -> Vec<Diagnostic> {
     let name = &redis.meta.name.value;
     let members = declaration
         .group(name)
@@ -253,7 +253,7 @@ fn together(redis: &RedisCluster, declaration: &Declaration) -> Vec<Diagnostic> 
     let mut findings = Vec::new();
     for (host, masters) in shared(members.iter().filter(|member| member.copy_of.is_none())) {
         findings.push(
-            blamed(
+            with_placement_labels(
                 finding(format!(
                     "{} masters of `{name}` are on {host}",
                     masters.len()
@@ -279,7 +279,7 @@ fn together(redis: &RedisCluster, declaration: &Declaration) -> Vec<Diagnostic> 
                 format!("{} on {host}", both(&copies))
             };
             findings.push(
-                blamed(
+                with_placement_labels(
                     finding(format!(
                         "{} nodes of shard {shard} of `{name}` are on {host}",
                         copies.len()
@@ -287,13 +287,13 @@ fn together(redis: &RedisCluster, declaration: &Declaration) -> Vec<Diagnostic> 
                     &copies,
                     text,
                 )
-                .help(if redis.wish().by_hand.is_empty() {
+                .help(if redis.wish().manual.is_empty() {
                     format!(
                         "name at least {} hosts in `.on(…)`, or lower `.replicas`",
                         redis.wish().replicas.saturating_add(1)
                     )
                 } else {
-                    PLACED_APART.to_owned()
+                    ANTI_AFFINITY_HELP.to_owned()
                 }),
             );
         }
@@ -306,11 +306,11 @@ fn help_for_masters(redis: &RedisCluster) -> String {
     if !redis.further_shards.is_empty() {
         return "name hosts without a master in `.further_shards([…])`".to_owned();
     }
-    let wish = redis.wish();
-    if !wish.by_hand.is_empty() {
-        return PLACED_APART.to_owned();
+    let request = redis.wish();
+    if !request.manual.is_empty() {
+        return ANTI_AFFINITY_HELP.to_owned();
     }
-    let shards = wish.shards;
+    let shards = request.shards;
     let more = format!("name at least {shards} hosts in `.on(…)`, one for each master");
     let hosts: BTreeSet<&HostRef> = redis.meta.hosts().iter().collect();
     match hosts.len() {
@@ -331,7 +331,11 @@ fn shared<'a>(
 }
 
 /// Labels every setting that placed these members.
-fn blamed(finding: Diagnostic, members: &[&GroupMember], text: String) -> Diagnostic {
+fn with_placement_labels(
+    finding: Diagnostic,
+    members: &[&GroupMember],
+    text: String,
+) -> Diagnostic {
     let origins: BTreeSet<&Origin> = members.iter().map(|member| &member.origin).collect();
     origins.into_iter().fold(finding, |finding, origin| {
         finding.primary(origin.clone(), text.clone())
@@ -404,10 +408,15 @@ fn memory_is_enough(view: &View<'_>, report: &mut Report) {
     for (redis, _) in view.all::<RedisCluster>() {
         let name = &redis.meta.name.value;
         let (limit, origin) = redis.memory_limit().into_parts();
-        let room = redis.max_memory_or_default();
+        let max_memory = redis.max_memory_or_default();
         eviction::check(view, &MEMORY_IS_ENOUGH, name, redis.policy.as_ref(), report);
-        report.extend(server::no_room(&MEMORY_IS_ENOUGH, name, &room, true));
-        let data = room.value;
+        report.extend(server::memory_too_small(
+            &MEMORY_IS_ENOUGH,
+            name,
+            &max_memory,
+            true,
+        ));
+        let data = max_memory.value;
         let needed = server::needed_memory(data, BUFFERS);
         if limit >= needed {
             continue;

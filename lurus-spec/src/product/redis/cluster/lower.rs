@@ -24,7 +24,7 @@ pub(super) struct Configuration {
     /// The addresses to listen on, separated by spaces.
     bind: String,
     ip: String,
-    listening: tls::Listening,
+    listening: tls::Listeners,
     bus_port: String,
     clients: u32,
     idle_timeout: u32,
@@ -122,7 +122,7 @@ fn members(redis: &RedisCluster, lowering: &Lowering<'_>) -> Workload {
         // Members store each other's addresses.
         stable_address: true,
         resizing: Some(scaling::resizing(redis)),
-        tries: directive::trial(&redis.directives),
+        tries: directive::validate_command(&redis.directives),
         ..server::workload(
             &redis.meta,
             lowering,
@@ -163,14 +163,14 @@ pub(super) fn configuration(
     Configuration {
         bind,
         ip: Symbol::OwnIp.token(),
-        listening: tls::Listening::of(state),
+        listening: tls::Listeners::of(state),
         bus_port: Symbol::OwnPort(BUS.into()).token(),
         clients: directive::max_clients(&redis.directives),
         idle_timeout: directive::idle_timeout(&redis.directives),
         metrics_user: server::metrics_user(),
         node_timeout: redis.node_timeout_or_default().value.as_millis(),
         max_memory: redis.max_memory_or_default().value.bytes(),
-        policy: server::said(redis.policy.as_ref(), Eviction::NoEviction),
+        policy: server::config_value(redis.policy.as_ref(), Eviction::NoEviction),
         append_sync: sync.to_string(),
         directives: directive::lines(&redis.directives),
         replication: server::Replication::of(

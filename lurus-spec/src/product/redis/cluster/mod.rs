@@ -26,8 +26,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::component::monitoring::exporters;
 use crate::component::{
-    ChangedDefault, Cluster, Component, Data, Declaration, Endpoint, EndpointRef, Group,
-    GroupMember, GroupPort, Login, Lowering, Need, Part, Pause, Reach, SecretDeclaration, Site,
+    ChangedDefault, Cluster, Component, Data, Declaration, Endpoint, EndpointRef, FailoverTime,
+    Group, GroupMember, GroupPort, Login, Lowering, Need, Part, Reach, SecretDeclaration, Site,
     Speaks, Survival, Value, place_task,
 };
 use crate::guarantees::Kind;
@@ -37,15 +37,15 @@ use crate::model::{
     ChangeCosts, Described, Encryption, HostRef, Inventory, Meta, Setting, Upgrade,
 };
 use crate::plan::{
-    Ask, ClientAccess, Comparison, Details, Encrypted, Probe, Procedure, Rotation, Workload,
+    Ask, ClientAccess, Details, DriftCheck, EncryptionState, Probe, Procedure, Rotation, Workload,
 };
 use crate::product::redis::common::{
-    AppendSync, BUFFERS, CLIENT, Eviction, KEPT, RedisDirective, backup, changes as shared,
-    directive, server, tls,
+    AppendSync, BUFFERS, CLIENT, Eviction, RESERVED_CONNECTIONS, RedisDirective, backup,
+    changes as shared, directive, server, tls,
 };
 use crate::report::Origin;
 
-use placement::{Copy, PlacementRequest, layout};
+use placement::{PlacementRequest, ShardReplica, layout};
 
 pub(in crate::product) use check::{RULES, check_directives};
 pub use placement::Placement;
@@ -185,9 +185,9 @@ impl RedisCluster {
         AppendSync::of(self.append_sync.as_ref(), &self.meta, site)
     }
 
-    pub(in crate::product) fn pause(&self) -> Pause {
+    pub(in crate::product) fn pause(&self) -> FailoverTime {
         let timeout = self.node_timeout_or_default().value.as_millis();
-        Pause {
+        FailoverTime {
             steps: vec![
                 (
                     Duration::millis(timeout.saturating_mul(2)),
@@ -195,14 +195,14 @@ impl RedisCluster {
                 ),
                 (Duration::secs(1), "its replica is elected"),
             ],
-            leaves_out: vec!["a second election, if two masters are lost at once"],
-            remedy: Some("write a shorter `.node_timeout(…)`".to_owned()),
+            exclusions: vec!["a second election, if two masters are lost at once"],
+            fix_advice: Some("write a shorter `.node_timeout(…)`".to_owned()),
             client_setting: Some(Words::new(
                 "timeouts of about 2 s and a prompt reload of the slots",
                 "约 2 秒的超时，并及时重新读取槽位",
             )),
             drivers: DRIVERS,
-            ..Pause::default()
+            ..FailoverTime::default()
         }
     }
 
@@ -251,7 +251,7 @@ impl RedisCluster {
             further: &self.further_shards,
             replicas: self.replicas_or_default().value,
             hosts: self.meta.hosts(),
-            by_hand: &self.placements,
+            manual: &self.placements,
         }
     }
 
@@ -300,8 +300,8 @@ impl RedisCluster {
         let meta = &self.meta;
         let placed = meta.on.as_ref().map_or(&meta.name.origin, |on| &on.origin);
         let state = site.encryption(&meta.name.value);
-        let memory = tls::with_room(state, meta, self.memory_limit());
-        let copies: Vec<(u32, Copy)> = (1..).zip(layout(self.wish(), site)).collect();
+        let memory = tls::with_tls_overhead(state, meta, self.memory_limit());
+        let copies: Vec<(u32, ShardReplica)> = (1..).zip(layout(self.wish(), site)).collect();
         let masters = copies.iter().filter(|(_, copy)| copy.number == 0);
         let masters: BTreeMap<u32, u32> =
             masters.map(|(index, copy)| (copy.shard, *index)).collect();
@@ -319,14 +319,14 @@ impl RedisCluster {
                     .get(&copy.shard)
                     .filter(|_| copy.number > 0)
                     .map(|master| self.member_name(*master)),
-                origin: copy.placed.unwrap_or_else(|| placed.clone()),
+                origin: copy.pinned_at.unwrap_or_else(|| placed.clone()),
             })
             .collect()
     }
 }
 
 impl Component for RedisCluster {
-    fn comes_back_alone(&self) -> Option<Words> {
+    fn partial_restore_unit(&self) -> Option<Words> {
         Some(Words::new("keys", "键"))
     }
 
@@ -383,7 +383,7 @@ impl Component for RedisCluster {
         let servers = Group {
             ready: Some(Probe {
                 port: tls::port(state).into(),
-                asks: Ask::Tcp,
+                check: Ask::Tcp,
             }),
             // A replica copies from its master's client port.
             peer_ports: vec![BUS.into(), tls::port(state).into()],
@@ -401,7 +401,7 @@ impl Component for RedisCluster {
                     }),
                     connections: Some(
                         directive::max_clients(&self.directives)
-                            .saturating_sub(links.saturating_add(KEPT)),
+                            .saturating_sub(links.saturating_add(RESERVED_CONNECTIONS)),
                     ),
                     ..Endpoint::new(CLIENT, "redis-cluster", name.clone(), CLIENT, Reach::Each)
                 }
@@ -441,8 +441,8 @@ impl Component for RedisCluster {
 
     fn change_costs(&self, _inventory: &Inventory) -> ChangeCosts {
         |option, before, after| {
-            let moved = || placement::more_hosts(option, before, after);
-            server::less_room(Self::OPTIONS, option, before, after).or_else(moved)
+            let moved = || placement::scale_out_cost(option, before, after);
+            server::shrink_cost(Self::OPTIONS, option, before, after).or_else(moved)
         }
     }
 
@@ -464,8 +464,8 @@ impl Component for RedisCluster {
         let name = &self.meta.name.value;
         let (sync, policy) = (self.sync(&lowering.site), self.policy.as_ref());
         super::common::guarantees::describe(name, sync, policy, &self.directives, details);
-        let mut own = details.about(name, Kind::Durability);
-        own.ensures(&format!("replicas >= {}", self.replicas_or_default().value));
+        let mut writer = details.about(name, Kind::Durability);
+        writer.ensures(&format!("replicas >= {}", self.replicas_or_default().value));
         details.probes.extend(health::probes(name, lowering));
         operations::automate(self, lowering, details);
     }
@@ -478,11 +478,11 @@ impl Component for RedisCluster {
         operations::operations(self, lowering)
     }
 
-    fn comparisons(&self, lowering: &Lowering<'_>) -> Vec<Comparison> {
+    fn comparisons(&self, lowering: &Lowering<'_>) -> Vec<DriftCheck> {
         vec![changes::comparison(self, lowering)]
     }
 
-    fn encrypted(&self, lowering: &Lowering<'_>) -> Encrypted {
+    fn encrypted(&self, lowering: &Lowering<'_>) -> EncryptionState {
         changes::encrypted(self, lowering)
     }
 

@@ -29,7 +29,7 @@ impl std::fmt::Display for Placement {
 
 /// One copy of one shard.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Copy {
+pub(super) struct ShardReplica {
     /// The shard, from 1.
     pub(super) shard: u32,
     /// 0 for the first master, 1 and up for replicas.
@@ -37,7 +37,7 @@ pub(super) struct Copy {
     /// Its host.
     pub(super) host: HostRef,
     /// The setting that placed it by hand, if any.
-    pub(super) placed: Option<Origin>,
+    pub(super) pinned_at: Option<Origin>,
 }
 
 /// The copies to place, and the hosts for them.
@@ -48,12 +48,12 @@ pub(super) struct PlacementRequest<'a> {
     /// The hosts of the masters of shards that were added later.
     pub(super) further: &'a [Setting<HostRef>],
     pub(super) hosts: &'a [HostRef],
-    pub(super) by_hand: &'a [Setting<Placement>],
+    pub(super) manual: &'a [Setting<Placement>],
 }
 
 /// What it means for the members when the list of hosts gets longer. Where they are follows from this list alone, so a new host gets
 /// replicas that are elsewhere today.
-pub(super) fn more_hosts(
+pub(super) fn scale_out_cost(
     option: &str,
     before: Option<&str>,
     after: Option<&str>,
@@ -68,7 +68,7 @@ pub(super) fn more_hosts(
 }
 
 /// Maximum number of nodes that Redis Cluster supports ("up to 1000 nodes", Redis Cluster specification).
-pub(super) const MOST_NODES: u32 = 1000;
+pub(super) const MAX_NODES: u32 = 1000;
 
 /// Every copy: first the masters by shard, then the first replicas by shard, then the second ones. The shards that were added
 /// later follow in the same order. They see the copies that were there before, and change none of them.
@@ -76,25 +76,25 @@ pub(super) const MOST_NODES: u32 = 1000;
 /// The i-th master is on the i-th host. A replica is on a host without a copy of its shard, if possible in a zone without
 /// one. Among those hosts, the one with the fewest copies is chosen, and among equals the nearest one before the master's
 /// host. So no host holds two copies of a shard if there are at least as many hosts as copies.
-pub(super) fn layout(wish: PlacementRequest<'_>, site: &Site<'_>) -> Vec<Copy> {
-    let by_hand: BTreeMap<u32, &Setting<Placement>> = wish
-        .by_hand
+pub(super) fn layout(request: PlacementRequest<'_>, site: &Site<'_>) -> Vec<ShardReplica> {
+    let by_hand: BTreeMap<u32, &Setting<Placement>> = request
+        .manual
         .iter()
         .map(|placement| (placement.value.shard, placement))
         .collect();
-    let first = candidates(wish.hosts, wish.by_hand);
-    let further = wish.further.iter().map(|set| set.value);
+    let first = candidates(request.hosts, request.manual);
+    let further = request.further.iter().map(|set| set.value);
     let all: Vec<HostRef> = first.iter().copied().chain(further).collect();
-    let all = candidates(&all, wish.by_hand);
-    let copies = wish.replicas.min(MOST_NODES).saturating_add(1);
-    let shards = wish.shards.min(MOST_NODES / copies.min(MOST_NODES));
-    let added = (shards.saturating_add(1)..).zip(wish.further);
+    let all = candidates(&all, request.manual);
+    let copies = request.replicas.min(MAX_NODES).saturating_add(1);
+    let shards = request.shards.min(MAX_NODES / copies.min(MAX_NODES));
+    let added = (shards.saturating_add(1)..).zip(request.further);
     let added: BTreeMap<u32, &Setting<HostRef>> = added.collect();
     let blocks = [
         ((1..=shards).collect(), &first),
         (added.keys().copied().collect::<Vec<u32>>(), &all),
     ];
-    let mut placed: Vec<Copy> = Vec::new();
+    let mut pinned_at: Vec<ShardReplica> = Vec::new();
     for (block, hosts) in blocks {
         for number in 0..copies {
             for shard in block.iter().copied() {
@@ -105,18 +105,18 @@ pub(super) fn layout(wish: PlacementRequest<'_>, site: &Site<'_>) -> Vec<Copy> {
                 let master = added.get(&shard).filter(|_| number == 0);
                 let wanted = by_hand.or_else(|| master.map(|set| (set.value, &set.origin)));
                 let wanted = wanted.map(|(host, origin)| (host, Some(origin.clone())));
-                let chosen = || choose(site, hosts, &placed, (shard, number));
+                let chosen = || choose(site, hosts, &pinned_at, (shard, number));
                 let found = wanted.or_else(|| Some((chosen()?, None)));
-                placed.extend(found.map(|(host, placed)| Copy {
+                pinned_at.extend(found.map(|(host, pinned_at)| ShardReplica {
                     shard,
                     number,
                     host,
-                    placed,
+                    pinned_at,
                 }));
             }
         }
     }
-    placed
+    pinned_at
 }
 
 /// These hosts without duplicates. If there are none, the hosts that were named by hand.
@@ -138,7 +138,7 @@ fn candidates(hosts: &[HostRef], by_hand: &[Setting<Placement>]) -> Vec<HostRef>
 fn choose(
     site: &Site<'_>,
     hosts: &[HostRef],
-    placed: &[Copy],
+    placed: &[ShardReplica],
     (shard, number): (u32, u32),
 ) -> Option<HostRef> {
     let count = hosts.len();
@@ -152,7 +152,7 @@ fn choose(
     let from = hosts.iter().position(|host| *host == master).unwrap_or(0);
     let zones: BTreeSet<&Name> = of_shard().filter_map(|copy| zone(&copy.host)).collect();
     let nearest = hosts.iter().enumerate().min_by_key(|(at, host)| {
-        let on_it = |copy: &&Copy| copy.host == **host;
+        let on_it = |copy: &&ShardReplica| copy.host == **host;
         let same_host = of_shard().filter(on_it).count();
         let same_zone = zone(host).is_some_and(|zone| zones.contains(zone));
         let load = placed.iter().filter(on_it).count();

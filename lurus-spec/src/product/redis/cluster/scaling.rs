@@ -1,7 +1,7 @@
 //! What `diff` says about adding and removing shards.
 
 use crate::localization::Words;
-use crate::plan::{Cost, MemberSteps, MostMembers, Resizing};
+use crate::plan::{Cost, MemberSteps, ResizeLimit, Resizing};
 use crate::product::redis::cluster::RedisCluster;
 
 pub(super) fn resizing(redis: &RedisCluster) -> Resizing {
@@ -27,7 +27,7 @@ pub(super) fn resizing(redis: &RedisCluster) -> Resizing {
                 format!("只有在 {task} 对其每个分片都输出 `no slots` 之后，才能移除它们"),
             ),
             most: Some((
-                MostMembers::ForEach("emptied", usize::try_from(copies).unwrap_or(usize::MAX)),
+                ResizeLimit::ForEach("emptied", usize::try_from(copies).unwrap_or(usize::MAX)),
                 Words::new(
                     format!(
                         "their keys would be lost: first mark them with `.emptied(…)`, and wait until {task} has moved the keys to the other shards. \

@@ -6,14 +6,14 @@ use proptest::prelude::*;
 
 use crate::component::{Cluster, Component as _, Data, View};
 use crate::fixture::{
-    DATA, NODES, SIX, cluster_of_six, codes, errors, file, on_one_engine, plan, six, with_images,
+    DATA, NODES, SIX, cluster_of_six, codes, errors, file, on_single_host, plan, six, with_images,
 };
 use crate::literal::{Name, Size};
 use crate::model::{Encryption, HostRef, Inventory};
 use crate::plan::{RotationStep, checked};
 use crate::product::redis::cluster::RedisCluster;
 use crate::product::redis::cluster::lower::{Shard, Task, configuration};
-use crate::product::redis::cluster::placement::{Copy, PlacementRequest, layout};
+use crate::product::redis::cluster::placement::{PlacementRequest, ShardReplica, layout};
 use crate::product::redis::common::Eviction;
 use crate::template::check_against;
 
@@ -27,9 +27,9 @@ fn with(redis: RedisCluster) -> Cluster {
     cluster
 }
 
-fn placed(wish: PlacementRequest<'_>, inventory: Inventory) -> Vec<Copy> {
+fn placed(request: PlacementRequest<'_>, inventory: Inventory) -> Vec<ShardReplica> {
     let cluster = Cluster::new("test", inventory);
-    layout(wish, &View::new(&cluster).site)
+    layout(request, &View::new(&cluster).site)
 }
 
 /// `host:shard` of each member, the master's with a star.
@@ -106,7 +106,7 @@ fn members_know_whose_copy_they_are() {
     let survival: Vec<String> = declared
         .survival
         .iter()
-        .map(|survival| format!("{} of {}", survival.at_least, survival.of.len()))
+        .map(|survival| format!("{} of {}", survival.minimum, survival.of.len()))
         .collect();
     assert_eq!(survival, ["1 of 2", "1 of 2", "1 of 2", "2 of 3"]);
 }
@@ -122,7 +122,7 @@ proptest! {
     ) {
         let hosts = &order[..count];
         let inventory = if zoned { six() } else { Inventory::default() };
-        let copies = placed(PlacementRequest { shards, replicas, further: &[], hosts, by_hand: &[] }, inventory);
+        let copies = placed(PlacementRequest { shards, replicas, further: &[], hosts, manual: &[] }, inventory);
         prop_assert_eq!(copies.len(), usize::try_from(shards * (replicas + 1)).unwrap());
 
         let mut of_shard: BTreeMap<u32, BTreeSet<HostRef>> = BTreeMap::new();
@@ -144,7 +144,7 @@ proptest! {
 
     #[test]
     fn members_keep_their_place_when_replicas_are_added(shards in 1_u32..20, replicas in 0_u32..4) {
-        let wish = PlacementRequest { shards, replicas, further: &[], hosts: &SIX, by_hand: &[] };
+        let wish = PlacementRequest { shards, replicas, further: &[], hosts: &SIX, manual: &[] };
         let more = placed(PlacementRequest { replicas: replicas + 1, ..wish }, six());
         let before = placed(wish, six());
         prop_assert_eq!(&more[..before.len()], &before[..]);
@@ -160,7 +160,7 @@ fn the_templates_read_what_they_are_given() {
         Encryption::Accepted,
         crate::product::redis::AppendSync::Always,
     );
-    let mut mistakes = check_against(include_str!("redis.conf.hbs"), &example);
+    let mut errors = check_against(include_str!("redis.conf.hbs"), &example);
     let shard = Shard {
         members: vec![String::new()],
         ..Shard::default()
@@ -169,8 +169,8 @@ fn the_templates_read_what_they_are_given() {
         shards: vec![shard],
         ..Task::default()
     };
-    mistakes.extend(check_against(include_str!("form.sh.hbs"), &task));
-    assert!(mistakes.is_empty(), "{mistakes:?}");
+    errors.extend(check_against(include_str!("form.sh.hbs"), &task));
+    assert!(errors.is_empty(), "{errors:?}");
 }
 
 #[test]
@@ -234,7 +234,7 @@ fn the_password_is_in_variables_only() {
 #[test]
 fn each_rule_refuses_its_bad_cluster_alone() {
     let on_six = || RedisCluster::new("redis").on(SIX);
-    let most = on_six().shards(u32::MAX).replicas(u32::MAX);
+    let max = on_six().shards(u32::MAX).replicas(u32::MAX);
     let mut refused = BTreeSet::from(["L0802"]);
     for (code, redis) in [
         ("L0208", three().shards(2)),
@@ -242,7 +242,7 @@ fn each_rule_refuses_its_bad_cluster_alone() {
         ("L0208", three().replicas(3)),
         ("L0208", three().shards(4)),
         ("L0208", on_six().shards(400).replicas(2)),
-        ("L0208", most),
+        ("L0208", max),
         ("L0208", three().place(2, [NODES[1], NODES[1]])),
         ("L0208", three().place(2, [NODES[0], NODES[1]])),
         ("L0208", three().place(4, [NODES[0], NODES[1]])),
@@ -273,7 +273,8 @@ fn each_rule_refuses_its_bad_cluster_alone() {
 fn an_old_release_is_refused() {
     let on = |image: &str, state| {
         let inventory = with_images(&[("redis", image)]);
-        let mut cluster = on_one_engine(Cluster::new("test", inventory).network(DATA).trusts(DATA));
+        let mut cluster =
+            on_single_host(Cluster::new("test", inventory).network(DATA).trusts(DATA));
         cluster.add(three());
         errors(&cluster.encryption(state))
     };
@@ -317,12 +318,12 @@ fn ports_and_links_follow_the_state_of_encryption() {
             )
         };
         let configuration = own("redis.conf");
-        let said = configuration.lines().filter(|line| {
+        let config_lines = configuration.lines().filter(|line| {
             ["port ", "tls-port ", "tls-cluster "]
                 .iter()
                 .any(|key| line.starts_with(key))
         });
-        assert_eq!(said.collect::<Vec<_>>().join(","), lines);
+        assert_eq!(config_lines.collect::<Vec<_>>().join(","), lines);
         for script in ["start.sh", "password.sh"].map(own) {
             let dials =
                 ["redis-cli --tls --cacert", "s/^tls-port //p"].map(|text| script.contains(text));
@@ -347,7 +348,7 @@ fn ports_and_links_follow_the_state_of_encryption() {
             [&steps.rising, &steps.falling].map(|orders| Some(orders.first()?.command[4].as_str()));
         assert_eq!(to, turns);
         assert_eq!(
-            steps.plain_clients.len(),
+            steps.plaintext_clients.len(),
             if state.allows_plain() { 0 } else { 6 }
         );
     }
@@ -404,24 +405,24 @@ fn a_copy_has_room_for_all_shards_once() {
 #[test]
 fn the_password_changes_with_both_accepted() {
     let plan = plan(&with(three()), "hosts");
-    let turns = plan
+    let rotation_steps = plan
         .rotations
         .values()
         .next()
-        .map(|rotation| &rotation.turns[..]);
+        .map(|rotation| &rotation.steps[..]);
     let Some(
         [
-            RotationStep::Tell { members, .. },
+            RotationStep::Exec { members, .. },
             RotationStep::Recreate { .. },
             RotationStep::RecreateClients,
             last,
         ],
-    ) = turns
+    ) = rotation_steps
     else {
-        panic!("{turns:?}");
+        panic!("{rotation_steps:?}");
     };
     assert_eq!(members.len(), 6);
-    let RotationStep::Tell { command, .. } = last else {
+    let RotationStep::Exec { command, .. } = last else {
         panic!("{last:?}");
     };
     assert_eq!(command.join(" "), "sh /etc/redis/password.sh new");
@@ -454,8 +455,8 @@ fn the_reference_names_every_node() {
 #[test]
 fn a_limit_that_follows_from_the_data_is_blamed_on_what_was_said_of_the_data() {
     let redis = three().max_memory("4GiB");
-    let said = redis.max_memory.as_ref().unwrap().origin.clone();
-    assert_eq!(redis.memory_limit().origin, said);
+    let declared = redis.max_memory.as_ref().unwrap().origin.clone();
+    assert_eq!(redis.memory_limit().origin, declared);
     let limited = redis.memory("8GiB");
     assert_eq!(Some(limited.memory_limit()), limited.meta.memory);
 }

@@ -4,7 +4,7 @@ use crate::component::Lowering;
 use crate::literal::Name;
 use crate::localization::Words;
 use crate::model::Meta;
-use crate::plan::{Comparison, Rotation, RotationStep};
+use crate::plan::{DriftCheck, Rotation, RotationStep};
 
 /// The comparison of a group of servers. Each shard names its members, as `compare.sh` reads them.
 pub(in crate::product) fn compared(
@@ -12,10 +12,10 @@ pub(in crate::product) fn compared(
     group: &Name,
     lowering: &Lowering<'_>,
     shards: impl IntoIterator<Item = String>,
-) -> Comparison {
+) -> DriftCheck {
     let command = ["sh", "/etc/redis/compare.sh"].map(str::to_owned);
     let members = lowering.members(group).iter();
-    Comparison {
+    DriftCheck {
         what,
         members: members.map(|member| member.name.clone()).collect(),
         command: command.into_iter().chain(shards).collect(),
@@ -32,11 +32,11 @@ pub(in crate::product) fn rotation(
         "Members accept both passwords until all clients have the new one, so no login fails. Each master switches over to a replica before it is recreated; writes pause for about 2 s.",
         "在所有客户端换用新口令之前，成员同时接受新旧两个口令，不会有登录被拒绝。每个主节点在重建之前先切换到从节点，写入暂停约 2 秒。",
     );
-    turned(meta, lowering, explains, sentinels)
+    password_rotation(meta, lowering, explains, sentinels)
 }
 
 /// How the password of a component's servers changes.
-pub(in crate::product) fn turned(
+pub(in crate::product) fn password_rotation(
     meta: &Meta,
     lowering: &Lowering<'_>,
     explains: Words,
@@ -44,7 +44,7 @@ pub(in crate::product) fn turned(
 ) -> Rotation {
     let members = lowering.members(&meta.name.value).iter();
     let members: Vec<Name> = members.map(|member| member.name.clone()).collect();
-    let tell = |says, what: &str| RotationStep::Tell {
+    let tell = |says, what: &str| RotationStep::Exec {
         says,
         members: members.clone(),
         command: ["sh", "/etc/redis/password.sh", what]
@@ -65,7 +65,7 @@ pub(in crate::product) fn turned(
     Rotation {
         secret: meta.secret("password"),
         explains,
-        turns: vec![
+        steps: vec![
             tell(both, "both"),
             RotationStep::Recreate {
                 says: recreate,

@@ -143,7 +143,9 @@ pub(in crate::product) fn lines(directives: &[Setting<RedisDirective>]) -> Vec<S
 }
 
 /// The command with which a rollout tries the file first. Redis can check one only by starting on it, here without its ports and its data.
-pub(in crate::product) fn trial(directives: &[Setting<RedisDirective>]) -> Option<Vec<String>> {
+pub(in crate::product) fn validate_command(
+    directives: &[Setting<RedisDirective>],
+) -> Option<Vec<String>> {
     const TRY: &str = "redis-server /etc/redis/redis.conf --port 0 --tls-port 0 --tls-cluster no --tls-replication no --cluster-enabled no \
         --dir /dev/shm --appendonly no --unixsocket /dev/shm/try.sock --loglevel warning & \
         while kill -0 $! 2>/dev/null; do [ ! -S /dev/shm/try.sock ] || exit 0; sleep 0.1; done; exit 1";

@@ -50,10 +50,12 @@ const HARMLESS: &[&str] = &[
 /// Why a directive needs a second look; `None` if it is harmless.
 fn risk(directive: &RedisDirective) -> Option<&'static str> {
     let (name, value) = (directive.name(), directive.value());
-    let is_listed = HARMLESS.iter().any(|own| match own.strip_suffix('*') {
-        Some(prefix) => name.starts_with(prefix),
-        None => name == *own,
-    });
+    let is_listed = HARMLESS
+        .iter()
+        .any(|writer| match writer.strip_suffix('*') {
+            Some(prefix) => name.starts_with(prefix),
+            None => name == *writer,
+        });
     let words: Vec<&str> = value.split_whitespace().collect();
     match (name.as_str(), words.as_slice()) {
         _ if is_listed => None,
@@ -113,6 +115,6 @@ pub(in crate::product) fn check(
         );
         let finding = rule.warning(title).primary(set.origin.clone(), why);
         // The value may be a password.
-        report.push(finding.help(help).hiding_lines());
+        report.push(finding.help(help).redacted());
     }
 }

@@ -20,7 +20,7 @@ pub use values::{AppendSync, Eviction};
 pub(in crate::product) const CLIENTS: u32 = 10_000;
 
 /// Connections of a server that are reserved for operators, exporters and replicas.
-pub(in crate::product) const KEPT: u32 = 32;
+pub(in crate::product) const RESERVED_CONNECTIONS: u32 = 32;
 
 /// The port for clients, and the endpoint that leads there.
 pub(in crate::product) const CLIENT: &str = "client";

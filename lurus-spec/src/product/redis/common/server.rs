@@ -6,7 +6,7 @@ use std::fmt::Display;
 use serde::Serialize;
 
 use crate::component::monitoring::{
-    Alert, Asked, EXPORTED, Metrics, Panel, RuleGroup, Severity, Unit, exporter_resources,
+    Alert, EXPORTED, Metrics, Panel, ProbeTarget, RuleGroup, Severity, Unit, exporter_resources,
 };
 use crate::component::{Lowering, Rule};
 use crate::literal::{Duration, Name, Size};
@@ -47,22 +47,22 @@ END { if (role == "master") print "master" (NR > 4 ? "; lag: " lag + 0 " bytes" 
 pub(in crate::product) const USER: &str = "999:999";
 
 /// What a server takes up of its `maxmemory` by itself: about 1 MB, and a little for each client.
-const OWN: Size = Size::mib(4);
+const OVERHEAD: Size = Size::mib(4);
 
 /// The log of the newest writes, for replicas that were cut off for a moment. It counts as data.
 const BACKLOG: Size = Size::mib(16);
 
 /// The finding for data without a limit, and for a limit that leaves no room for keys. Redis reads a `maxmemory` of 0 as none, and is
 /// killed when the container is full.
-pub(in crate::product) fn no_room(
+pub(in crate::product) fn memory_too_small(
     rule: &Rule,
     name: &Name,
     data: &Setting<Size>,
     has_replicas: bool,
 ) -> Option<Diagnostic> {
     let taken = match has_replicas {
-        true => OWN.saturating_add(BACKLOG),
-        false => OWN,
+        true => OVERHEAD.saturating_add(BACKLOG),
+        false => OVERHEAD,
     };
     let (title, why) = if data.value.bytes() == 0 {
         let why = "Redis reads 0 as no limit".to_owned();
@@ -130,7 +130,7 @@ impl Replication {
 }
 
 /// What it costs to give the data of a server less room. The first argument has the options of its component.
-pub(in crate::product) fn less_room(
+pub(in crate::product) fn shrink_cost(
     options: &[OptionDoc],
     option: &str,
     before: Option<&str>,
@@ -149,7 +149,10 @@ pub(in crate::product) fn less_room(
 }
 
 /// An option as the configuration file has it.
-pub(in crate::product) fn said<T: Copy + Display>(set: Option<&Setting<T>>, default: T) -> String {
+pub(in crate::product) fn config_value<T: Copy + Display>(
+    set: Option<&Setting<T>>,
+    default: T,
+) -> String {
     set.map_or(default, |set| set.value).to_string()
 }
 
@@ -165,7 +168,7 @@ pub(in crate::product) fn workload(
 ) -> Workload {
     let name = &meta.name.value;
     let state = lowering.site.encryption(name);
-    let limit = tls::with_room(state, meta, limit);
+    let limit = tls::with_tls_overhead(state, meta, limit);
     let reload = Cost::Reload(tls::reload());
     let mut files = lowering.certified(name, reload.clone(), reload);
     if let Some(serves) = files.as_mut().and_then(|files| files.serves.as_mut()) {
@@ -237,7 +240,7 @@ pub(in crate::product) fn metrics(meta: &Meta, state: Encryption) -> Metrics {
     let name = &meta.name.value;
     Metrics {
         path: "/scrape",
-        asks: Some(Asked {
+        probe_target: Some(ProbeTarget {
             group: name.clone(),
             port: tls::port(state).into(),
             scheme: if state.is_used() {

@@ -5,7 +5,7 @@ use serde::Serialize;
 use crate::component::{Group, Lowering};
 use crate::literal::{Name, Size};
 use crate::model::{Encryption, Meta, Setting};
-use crate::plan::{Order, Symbol, Tls};
+use crate::plan::{MemberCommand, Symbol, Tls};
 use crate::product::redis::common::CLIENT;
 use crate::template;
 
@@ -42,7 +42,7 @@ pub(in crate::product) fn group(state: Encryption, among: Option<&str>, group: G
 }
 
 /// A memory limit with room for TLS, unless the author has set it.
-pub(in crate::product) fn with_room(
+pub(in crate::product) fn with_tls_overhead(
     state: Encryption,
     meta: &Meta,
     mut limit: Setting<Size>,
@@ -64,7 +64,7 @@ pub(in crate::product) fn client(state: Encryption) -> Vec<&'static str> {
 /// The values with which a script reaches servers in one state. No environment variable turns on TLS in `redis-cli`, and a script that
 /// handled both kinds would restart servers that stay unencrypted.
 #[derive(Debug, Serialize)]
-struct Calling {
+struct ClientTls {
     cli: String,
     /// The setting with the port that `cli` dials.
     port_setting: &'static str,
@@ -72,7 +72,7 @@ struct Calling {
     port_settings: &'static str,
 }
 
-impl Calling {
+impl ClientTls {
     fn of(state: Encryption) -> Self {
         Self {
             cli: client(state).join(" "),
@@ -85,21 +85,21 @@ impl Calling {
     }
 }
 
-/// A script whose template reads only the values of [`Calling`].
+/// A script whose template reads only the values of [`ClientTls`].
 pub(in crate::product) fn script(state: Encryption, text: &str) -> String {
-    template::render("a Redis script", text, &Calling::of(state))
+    template::render("a Redis script", text, &ClientTls::of(state))
 }
 
 /// The ports for clients and the files of a server, as its configuration file has them.
 #[derive(Debug, Serialize)]
-pub(in crate::product) struct Listening {
+pub(in crate::product) struct Listeners {
     /// `0` closes it.
     plain_port: String,
-    tls: Option<Served>,
+    tls: Option<TlsSettings>,
 }
 
 #[derive(Debug, Serialize)]
-struct Served {
+struct TlsSettings {
     port: String,
     chain: &'static str,
     key: &'static str,
@@ -108,14 +108,14 @@ struct Served {
     is_used: bool,
 }
 
-impl Listening {
+impl Listeners {
     pub(in crate::product) fn of(state: Encryption) -> Self {
         Self {
             plain_port: match state.allows_plain() {
                 true => Symbol::OwnPort(CLIENT.into()).token(),
                 false => "0".to_owned(),
             },
-            tls: state.is_served().then(|| Served {
+            tls: state.is_served().then(|| TlsSettings {
                 port: Symbol::OwnPort(TLS.into()).token(),
                 chain: Tls::CHAIN,
                 key: Tls::KEY,
@@ -135,12 +135,15 @@ pub(in crate::product) fn reload() -> String {
 }
 
 /// For each server, the clients that have not come to its port for TLS.
-pub(in crate::product) fn plain_clients(name: &Name, lowering: &Lowering<'_>) -> Vec<Order> {
+pub(in crate::product) fn plaintext_clients(
+    name: &Name,
+    lowering: &Lowering<'_>,
+) -> Vec<MemberCommand> {
     if lowering.site.encryption(name) != Encryption::Required {
         return Vec::new();
     }
     let script = script(Encryption::Required, include_str!("plain.sh.hbs"));
     let servers = lowering.members(name).iter();
-    let ask = |member: &Name| Order::new(member, ["sh", "-c", &script]);
+    let ask = |member: &Name| MemberCommand::new(member, ["sh", "-c", &script]);
     servers.map(|server| ask(&server.name)).collect()
 }

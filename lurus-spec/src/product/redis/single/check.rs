@@ -6,9 +6,9 @@ use crate::product::redis::single::Redis;
 use crate::report::Report;
 
 /// The rules of this product, by code.
-pub(in crate::product) const RULES: &[Rule] = &[ALONE, MEMORY];
+pub(in crate::product) const RULES: &[Rule] = &[SINGLE_INSTANCE, MEMORY];
 
-const ALONE: Rule = Rule {
+const SINGLE_INSTANCE: Rule = Rule {
     code: "L0211",
     ensures: "Ensure Redis runs on one host, or on enough hosts for a Sentinel quorum.",
     explain: "\
@@ -22,7 +22,7 @@ Name three hosts, or one. A single server does not survive the failure of its ho
 The master rejects writes while fewer than `min_replicas` replicas are connected. Run one replica more than that, \
 so that writes continue while a server is down.",
     source: "Redis manual, high availability with Sentinel: at least three sentinels, in places that fail independently",
-    check: Check::Described(alone),
+    check: Check::Described(check_single_instance),
 };
 
 const MEMORY: Rule = Rule {
@@ -43,7 +43,7 @@ An `AllKeys` eviction policy gets a warning if a claim `recovers(…)` covers th
     check: Check::Described(memory_is_enough),
 };
 
-fn alone(view: &View<'_>, report: &mut Report) {
+fn check_single_instance(view: &View<'_>, report: &mut Report) {
     for (redis, _) in view.all::<Redis>() {
         let name = &redis.meta.name.value;
         let Some(on) = redis.meta.on.as_ref().filter(|on| on.value.len() > 1) else {
@@ -51,7 +51,7 @@ fn alone(view: &View<'_>, report: &mut Report) {
         };
         if on.value.len() == 2 {
             report.push(
-                ALONE
+                SINGLE_INSTANCE
                     .error(format!("the 2 servers of `{name}` cannot elect a master"))
                     .primary(
                         on.origin.clone(),
@@ -69,9 +69,9 @@ fn alone(view: &View<'_>, report: &mut Report) {
             .ok()
             .and_then(|replicas| on.value.len().checked_sub(replicas));
         let finding = match left {
-            None | Some(0) => ALONE.error(format!("`{name}` would never accept a write")),
+            None | Some(0) => SINGLE_INSTANCE.error(format!("`{name}` would never accept a write")),
             // If the cluster claims to survive a loss, `L0204` checks this, and knows the exceptions.
-            Some(1) if view.cluster.survives.is_empty() => ALONE.warning(format!(
+            Some(1) if view.cluster.survives.is_empty() => SINGLE_INSTANCE.warning(format!(
                 "`{name}` rejects writes while one of its servers is down"
             )),
             Some(_) => continue,
@@ -91,7 +91,7 @@ fn memory_is_enough(view: &View<'_>, report: &mut Report) {
         let data = redis.max_memory_or_default();
         let replicas = redis.has_replicas();
         eviction::check(view, &MEMORY, name, redis.policy.as_ref(), report);
-        report.extend(server::no_room(&MEMORY, name, &data, replicas));
+        report.extend(server::memory_too_small(&MEMORY, name, &data, replicas));
         let (limit, origin) = redis.memory_limit().into_parts();
         let (data, needed) = (data.value, server::needed_memory(data.value, BUFFERS));
         if limit >= needed {

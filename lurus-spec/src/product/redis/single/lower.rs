@@ -19,7 +19,7 @@ use crate::yaml::map;
 #[derive(Debug, Serialize)]
 pub(super) struct Configuration {
     bind: String,
-    listening: tls::Listening,
+    listening: tls::Listeners,
     clients: u32,
     idle_timeout: u32,
     databases: u32,
@@ -81,7 +81,7 @@ pub(super) fn lower(redis: &Redis, lowering: &Lowering<'_>) -> Vec<Workload> {
         },
         // Servers and sentinels are told each other's addresses.
         stable_address: replicas,
-        tries: directive::trial(&redis.directives),
+        tries: directive::validate_command(&redis.directives),
         ..server::workload(
             &redis.meta,
             lowering,
@@ -115,13 +115,13 @@ fn status(state: Encryption) -> Vec<Text> {
 pub(super) fn configuration(redis: &Redis, state: Encryption, sync: AppendSync) -> Configuration {
     Configuration {
         bind: Symbol::OwnBind.token(),
-        listening: tls::Listening::of(state),
+        listening: tls::Listeners::of(state),
         clients: directive::max_clients(&redis.directives),
         idle_timeout: directive::idle_timeout(&redis.directives),
         databases: DATABASES,
         metrics_user: server::metrics_user(),
         max_memory: redis.max_memory_or_default().value.bytes(),
-        policy: server::said(redis.policy.as_ref(), Eviction::NoEviction),
+        policy: server::config_value(redis.policy.as_ref(), Eviction::NoEviction),
         append_sync: sync.to_string(),
         directives: directive::lines(&redis.directives),
         replication: redis.has_replicas().then(|| {
@@ -179,7 +179,7 @@ pub(super) fn add_probes(redis: &Redis, lowering: &Lowering<'_>, details: &mut D
         };
         let peer = lowering.peer(group, entry, port);
         let port = peer.port.to_string();
-        let words = [
+        let args = [
             &["sh", "-c", WRITE, "sh"],
             &client[..],
             &["-h", &peer.address, "-p", &port],
@@ -187,14 +187,14 @@ pub(super) fn add_probes(redis: &Redis, lowering: &Lowering<'_>, details: &mut D
         .concat();
         details.probes.push(ClientProbe {
             component: name.clone(),
-            what: if group == name {
+            description: if group == name {
                 "a write".to_owned()
             } else {
                 format!("a write through {group}")
             },
             member: member.clone(),
             is_on_host: false,
-            command: words.into_iter().map(Text::literal).collect(),
+            command: args.into_iter().map(Text::literal).collect(),
         });
     }
 }

@@ -14,8 +14,8 @@ pub(super) fn contract(name: &Name, lowering: &Lowering<'_>) -> MembershipContra
     let client = |port: &'static str| {
         let address = Symbol::OwnAddress.token();
         let port = Symbol::OwnPort(port.into()).token();
-        let words = [&tls::client(state)[..], &["-h", &address, "-p", &port]].concat();
-        Vec::from_iter(words.into_iter().map(str::to_owned))
+        let args = [&tls::client(state)[..], &["-h", &address, "-p", &port]].concat();
+        Vec::from_iter(args.into_iter().map(str::to_owned))
     };
     let forget = [name.to_string(), replicas::addresses(name, lowering)];
     let forget = forget.into_iter().chain(client(SENTINEL));

@@ -19,9 +19,9 @@ mod tests;
 
 use crate::component::monitoring::exporters;
 use crate::component::{
-    ChangedDefault, Cluster, Component, Data, Declaration, Endpoint, EndpointRef, Group, Login,
-    Lowering, More, Part, Pause, Reach, SecretDeclaration, Site, Speaks, Survival, Transport,
-    Value, place,
+    ChangedDefault, Cluster, Component, Data, Declaration, Endpoint, EndpointRef, FailoverTime,
+    Group, Login, Lowering, Part, Reach, ScaleOut, SecretDeclaration, Site, Speaks, Survival,
+    Transport, Value, place,
 };
 use crate::guarantees::Kind;
 use crate::literal::{Duration, Port, Size};
@@ -30,11 +30,11 @@ use crate::model::{
     ChangeCosts, Described as _, Encryption, Inventory, Meta, Refused, Setting, Upgrade,
 };
 use crate::plan::{
-    Ask, ClientAccess, Comparison, Details, Encrypted, Probe, Procedure, Rotation, Workload,
+    Ask, ClientAccess, Details, DriftCheck, EncryptionState, Probe, Procedure, Rotation, Workload,
 };
 use crate::product::redis::common::{
-    AppendSync, BUFFERS, CLIENT, Eviction, KEPT, RedisDirective, backup, changes, directive,
-    server, tls,
+    AppendSync, BUFFERS, CLIENT, Eviction, RESERVED_CONNECTIONS, RedisDirective, backup, changes,
+    directive, server, tls,
 };
 use crate::report::Origin;
 
@@ -178,8 +178,8 @@ impl Redis {
         AppendSync::of(self.append_sync.as_ref(), &self.meta, site)
     }
 
-    pub(in crate::product) fn pause() -> Pause {
-        Pause {
+    pub(in crate::product) fn pause() -> FailoverTime {
+        FailoverTime {
             steps: vec![
                 (Duration::secs(6), "the Sentinels miss the master"),
                 (
@@ -187,8 +187,8 @@ impl Redis {
                     "they promote a replica, and HAProxy finds it",
                 ),
             ],
-            leaves_out: vec!["a split vote of the Sentinels, which adds a minute"],
-            ..Pause::default()
+            exclusions: vec!["a split vote of the Sentinels, which adds a minute"],
+            ..FailoverTime::default()
         }
     }
 
@@ -220,14 +220,14 @@ impl Redis {
         let majority = Survival::majority(what, servers.member_names());
         let replicas = usize::try_from(self.min_replicas_or_default().value).unwrap_or(usize::MAX);
         Survival {
-            at_least: majority.at_least.max(replicas.saturating_add(1)),
+            minimum: majority.minimum.max(replicas.saturating_add(1)),
             ..majority
         }
     }
 }
 
 impl Component for Redis {
-    fn comes_back_alone(&self) -> Option<Words> {
+    fn partial_restore_unit(&self) -> Option<Words> {
         Some(Words::new("keys", "键"))
     }
 
@@ -243,7 +243,7 @@ impl Component for Redis {
         let meta = &self.meta;
         let name = &meta.name.value;
         let state = site.encryption(name);
-        let memory = tls::with_room(state, meta, self.memory_limit());
+        let memory = tls::with_tls_overhead(state, meta, self.memory_limit());
         let sentinel = self
             .has_replicas()
             .then(|| (SENTINEL, self.sentinel_port_or_default()));
@@ -263,10 +263,10 @@ impl Component for Redis {
         let group = Group {
             ready: Some(Probe {
                 port: tls::port(state).into(),
-                asks: Ask::Tcp,
+                check: Ask::Tcp,
             }),
             flushes: self.sync(site) == AppendSync::Always,
-            more: More::With(
+            scale_out: ScaleOut::With(
                 "name three hosts in its `.on([…])`, and put `HaProxy` in front of it",
             ),
             peer_ports: match self.has_replicas() {
@@ -288,7 +288,7 @@ impl Component for Redis {
                 user: "default".to_owned(),
                 password: meta.secret("password"),
             }),
-            connections: Some(directive::max_clients(&self.directives) - KEPT),
+            connections: Some(directive::max_clients(&self.directives) - RESERVED_CONNECTIONS),
             ..Endpoint::new(called, "redis", name.clone(), port, reach)
         };
         let each = |called| endpoint(called, CLIENT, Reach::Each).with_tls_port(state, tls::TLS);
@@ -309,7 +309,7 @@ impl Component for Redis {
                 .collect(),
             rule_groups: watched
                 .iter()
-                .map(|_| monitoring::rules(name, replicas, site.hosts_told))
+                .map(|_| monitoring::rules(name, replicas, site.exports_host_metrics))
                 .collect(),
             dashboards: watched
                 .iter()
@@ -332,7 +332,7 @@ impl Component for Redis {
     }
 
     fn change_costs(&self, _inventory: &Inventory) -> ChangeCosts {
-        |option, before, after| server::less_room(Self::OPTIONS, option, before, after)
+        |option, before, after| server::shrink_cost(Self::OPTIONS, option, before, after)
     }
 
     fn data(&self, site: &Site<'_>) -> Option<Data> {
@@ -353,10 +353,10 @@ impl Component for Redis {
         let (sync, policy) = (self.sync(&lowering.site), self.policy.as_ref());
         super::common::guarantees::describe(name, sync, policy, &self.directives, details);
         if self.has_replicas() {
-            let mut own = details.about(name, Kind::Durability);
+            let mut writer = details.about(name, Kind::Durability);
             let needed = self.min_replicas_or_default().value;
-            own.ensures(&format!("replicas >= {}", self.meta.hosts().len() - 1));
-            own.ensures(&format!("replicas needed for writes >= {needed}"));
+            writer.ensures(&format!("replicas >= {}", self.meta.hosts().len() - 1));
+            writer.ensures(&format!("replicas needed for writes >= {needed}"));
             membership::automate(name, lowering, details);
         }
         lower::add_probes(self, lowering, details);
@@ -370,7 +370,7 @@ impl Component for Redis {
         operations::operations(self, lowering)
     }
 
-    fn comparisons(&self, lowering: &Lowering<'_>) -> Vec<Comparison> {
+    fn comparisons(&self, lowering: &Lowering<'_>) -> Vec<DriftCheck> {
         let name = &self.meta.name.value;
         let port = tls::port(lowering.site.encryption(name));
         let servers = lowering.peers(name, port).into_iter();
@@ -379,12 +379,12 @@ impl Component for Redis {
         vec![changes::compared(what, name, lowering, servers)]
     }
 
-    fn encrypted(&self, lowering: &Lowering<'_>) -> Encrypted {
-        Encrypted {
-            rising: replicas::turn(self, lowering, Encryption::Accepted),
-            falling: replicas::turn(self, lowering, Encryption::Offered),
-            plain_clients: tls::plain_clients(&self.meta.name.value, lowering),
-            ..Encrypted::default()
+    fn encrypted(&self, lowering: &Lowering<'_>) -> EncryptionState {
+        EncryptionState {
+            rising: replicas::tls_switch_commands(self, lowering, Encryption::Accepted),
+            falling: replicas::tls_switch_commands(self, lowering, Encryption::Offered),
+            plaintext_clients: tls::plaintext_clients(&self.meta.name.value, lowering),
+            ..EncryptionState::default()
         }
     }
 
@@ -396,6 +396,8 @@ impl Component for Redis {
             "The server accepts both passwords until all clients have the new one. It is recreated once, and clients wait until it has reloaded its append-only file.",
             "在所有客户端换用新口令之前，服务器同时接受新旧两个口令。它会被重建一次，客户端需等待它重新加载 AOF 文件。",
         );
-        vec![changes::turned(&self.meta, lowering, explains, false)]
+        vec![changes::password_rotation(
+            &self.meta, lowering, explains, false,
+        )]
     }
 }

@@ -5,7 +5,7 @@ use serde::Serialize;
 use crate::component::Lowering;
 use crate::literal::Name;
 use crate::model::Encryption;
-use crate::plan::{Body, ConfigFile, Cost, Order, Symbol, Text, Tls, Workload};
+use crate::plan::{Body, ConfigFile, Cost, MemberCommand, Symbol, Text, Tls, Workload};
 use crate::product::common::inline_script;
 use crate::product::redis::common::{CLIENT, tls};
 use crate::product::redis::single::{Redis, SENTINEL};
@@ -137,7 +137,11 @@ pub(super) fn encrypt(servers: &mut Workload, state: Encryption) {
 }
 
 /// What makes all running members speak among themselves as they do in the state `at`, if that is the state of this plan.
-pub(super) fn turn(redis: &Redis, lowering: &Lowering<'_>, at: Encryption) -> Vec<Order> {
+pub(super) fn tls_switch_commands(
+    redis: &Redis,
+    lowering: &Lowering<'_>,
+    at: Encryption,
+) -> Vec<MemberCommand> {
     let name = &redis.meta.name.value;
     if !redis.has_replicas() || lowering.site.encryption(name) != at {
         return Vec::new();
@@ -145,7 +149,8 @@ pub(super) fn turn(redis: &Redis, lowering: &Lowering<'_>, at: Encryption) -> Ve
     let steps = ["hold", Link::of(at).usual, "release"].into_iter();
     let orders = steps.flat_map(|step| {
         let servers = lowering.members(name).iter();
-        servers.map(move |server| Order::new(&server.name, ["sh", "/etc/redis/tls.sh", step]))
+        servers
+            .map(move |server| MemberCommand::new(&server.name, ["sh", "/etc/redis/tls.sh", step]))
     });
     orders.collect()
 }

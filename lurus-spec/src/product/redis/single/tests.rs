@@ -40,7 +40,7 @@ fn used(redis: Redis, change: impl FnOnce(Service) -> Service) -> Cluster {
 
 #[test]
 fn the_template_reads_what_it_is_given() {
-    let mistakes = check_against(
+    let errors = check_against(
         include_str!("redis.conf.hbs"),
         &configuration(
             &cache().on(NODES).directive("hz 20"),
@@ -48,7 +48,7 @@ fn the_template_reads_what_it_is_given() {
             crate::product::redis::AppendSync::Always,
         ),
     );
-    assert!(mistakes.is_empty(), "{mistakes:?}");
+    assert!(errors.is_empty(), "{errors:?}");
 }
 
 #[test]
@@ -68,8 +68,8 @@ fn less_room_for_data_asks_for_a_look_at_used_memory() {
     let is_told = |before: Option<&str>, after: Option<&str>| {
         let changes = record(before).changes(&record(after));
         assert_eq!(changes.len(), 1, "{changes:?}");
-        let told = changes[0].instead.as_deref();
-        told.is_some_and(|told| told.contains("`used_memory`"))
+        let advice = changes[0].instead.as_deref();
+        advice.is_some_and(|advice| advice.contains("`used_memory`"))
     };
     assert!(is_told(Some("768MiB"), Some("640MiB")));
     assert!(!is_told(Some("640MiB"), Some("768MiB")));
@@ -275,10 +275,10 @@ fn the_templates_of_replicas_read_what_they_are_given() {
         servers: vec![String::new()],
         ..replicas::Start::default()
     };
-    let mut mistakes = check_against(include_str!("replicas.sh.hbs"), &start);
+    let mut errors = check_against(include_str!("replicas.sh.hbs"), &start);
     let link = replicas::Link::of(Encryption::Offered);
-    mistakes.extend(check_against(include_str!("tls.sh.hbs"), &link));
-    assert!(mistakes.is_empty(), "{mistakes:?}");
+    errors.extend(check_against(include_str!("tls.sh.hbs"), &link));
+    assert!(errors.is_empty(), "{errors:?}");
 }
 
 #[test]

@@ -85,9 +85,13 @@ fn nats_clients_use_the_proxy_wherever_it_runs() {
     let proxy = cluster.add(HaProxy::new("proxy").on(NODES).nats(&nats, 4223));
     cluster.omit(&proxy, PODS);
     assert!(!codes(&cluster).contains(&warning));
-    let beside = Symbol::Beside(checked("proxy"), "nats-events".into()).token();
+    let colocated = Symbol::Beside(checked("proxy"), "nats-events".into()).token();
     for (target, plan) in compile(&cluster).unwrap().plans {
         let url = &plan.workload(&checked("app")).unwrap().env[&checked("NATS_URL")];
-        assert_eq!(url.tokens().ends_with(&beside), target != PODS, "{target}");
+        assert_eq!(
+            url.tokens().ends_with(&colocated),
+            target != PODS,
+            "{target}"
+        );
     }
 }

@@ -1,6 +1,6 @@
 //! Finds values that `format!` or `to_string` has turned into text.
 
-use crate::component::{Check, Component, FreeText, Part, Rule, TextPlace, View, name_of};
+use crate::component::{Check, Component, FreeText, Part, Rule, TextLocation, View, name_of};
 use crate::product::BUILT_IN;
 use crate::report::Report;
 
@@ -36,7 +36,7 @@ fn check(view: &View<'_>, report: &mut Report) {
     let secrets: Vec<&str> = secrets.map(|name| name.as_str()).collect();
 
     for (component, typed) in super::texts(view) {
-        let (text, place, name) = (typed.text(), &typed.place, name_of(component));
+        let (text, place, name) = (typed.text(), &typed.location, name_of(component));
         let after = |mark| text.split(mark).skip(1);
         // No URL has a space in its host.
         let placeholder = placeholder(&text, &endpoints, &secrets)
@@ -51,7 +51,7 @@ fn check(view: &View<'_>, report: &mut Report) {
         };
         // A team's own component may print a real value in its settings.
         let is_built_in = BUILT_IN.iter().any(|it| it.manual.kind == component.kind());
-        let is_text = is_built_in || !matches!(place, TextPlace::Option(_));
+        let is_text = is_built_in || !matches!(place, TextLocation::Option(_));
         let finding = match placeholder.is_some() && is_text {
             true => FORMATTED.error(format!(
                 "{place} of `{name}` has a value formatted into text"
@@ -61,12 +61,12 @@ fn check(view: &View<'_>, report: &mut Report) {
             )),
         };
         let help = match place {
-            TextPlace::Option("command" | "entrypoint" | "migrate" | "migrate_entrypoint" | "probe_with" | "setup") => "join values with `+` instead of `format!`, as in `args![\"serve\", \"--port=\" + Own::port(\"http\")]`".to_owned(),
-            TextPlace::Option(_) => "this option takes only text; a service gets values in its variables, files and commands".to_owned(),
-            TextPlace::Variable(_) | TextPlace::File(_) if secrets.contains(&words) => {
+            TextLocation::Option("command" | "entrypoint" | "migrate" | "migrate_entrypoint" | "probe_with" | "setup") => "join values with `+` instead of `format!`, as in `args![\"serve\", \"--port=\" + Own::port(\"http\")]`".to_owned(),
+            TextLocation::Option(_) => "this option takes only text; a service gets values in its variables, files and commands".to_owned(),
+            TextLocation::Variable(_) | TextLocation::File(_) if secrets.contains(&words) => {
                 format!("write `secret!(\"{words}\")`, or join it with text: `Value::from(\"Bearer \") + secret!(\"{words}\")`")
             }
-            TextPlace::Variable(_) | TextPlace::File(_) => "join values with `+` instead of `format!`, as in `pg.primary().host() + \":\" + pg.primary().port()`".to_owned(),
+            TextLocation::Variable(_) | TextLocation::File(_) => "join values with `+` instead of `format!`, as in `pg.primary().host() + \":\" + pg.primary().port()`".to_owned(),
         };
         let label = format!("the program would get the words `{words}`");
         report.push(finding.primary(typed.origin.clone(), label).help(help));
@@ -129,7 +129,7 @@ fn secret_name<'t>(
     text: &'t str,
     secrets: &[&str],
 ) -> Option<&'t str> {
-    if matches!(typed.place, TextPlace::Option(_)) {
+    if matches!(typed.location, TextLocation::Option(_)) {
         return None;
     }
     let gets = |word: &str| {

@@ -2,14 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use crate::component::{Check, FreeText, Part, Rule, TextPlace, View, name_of};
+use crate::component::{Check, FreeText, Part, Rule, TextLocation, View, name_of};
 use crate::literal::{Name, SecretName};
 use crate::product::common::secrets::detection::{
-    evidence, has_private_key, has_url_password, words,
+    evidence, has_private_key, has_url_password, split_words,
 };
 use crate::report::Report;
 
-pub(super) const PLAIN_SECRET: Rule = Rule {
+pub(super) const PLAINTEXT_SECRET: Rule = Rule {
     code: "L1213",
     ensures: "Ensure no variable, file, command or other option contains a secret in plain text.",
     explain: r#"Text in `spec/` is committed, and so is every file that is generated from it. Everybody who can read the repository would know
@@ -34,43 +34,43 @@ fn check(view: &View<'_>, report: &mut Report) {
         let Some(why) = evidence(typed.variable(), &typed.text()) else {
             continue;
         };
-        let (name, place, is_certain) = (name_of(component), &typed.place, is_certain(&typed));
+        let (name, place, is_certain) = (name_of(component), &typed.location, is_certain(&typed));
         // Services may get their variables from one function.
         if !reported.insert((typed.origin.clone(), place.to_string(), is_certain)) {
             continue;
         }
         let finding = match is_certain {
-            true => PLAIN_SECRET.error(format!(
+            true => PLAINTEXT_SECRET.error(format!(
                 "{place} of `{name}` contains a secret in plain text"
             )),
-            false => PLAIN_SECRET
+            false => PLAINTEXT_SECRET
                 .warning(format!(
                     "{place} of `{name}` may contain a secret in plain text"
                 ))
                 .note("if it is no secret, add `.accept(\"L1213\", \"the reason\")`"),
         };
-        let finding = finding.primary(typed.origin.clone(), why).hiding_lines();
+        let finding = finding.primary(typed.origin.clone(), why).redacted();
         report.push(finding.help(help(component.kind(), name, place)));
     }
 }
 
 fn is_certain(typed: &FreeText) -> bool {
-    let in_part = |text: &str| match typed.place {
-        TextPlace::Variable(_) => {
+    let in_part = |text: &str| match typed.location {
+        TextLocation::Variable(_) => {
             has_url_password(text) || (has_private_key(text) && text.contains('\n'))
         }
-        TextPlace::File(_) => has_url_password(text),
-        TextPlace::Option(_) => false,
+        TextLocation::File(_) => has_url_password(text),
+        TextLocation::Option(_) => false,
     };
     let mut parts = typed.value.parts().iter();
     parts.any(|part| matches!(part, Part::Text(text) if in_part(text)))
 }
 
-fn help(kind: &str, component: &Name, place: &TextPlace) -> String {
+fn help(kind: &str, component: &Name, place: &TextLocation) -> String {
     let secret = format!("{component}-key");
     match place {
-        TextPlace::Variable(variable) => {
-            let named = words(variable.as_str()).join("-").parse::<SecretName>();
+        TextLocation::Variable(variable) => {
+            let named = split_words(variable.as_str()).join("-").parse::<SecretName>();
             let secret = named.map_or(secret, |name| name.to_string());
             format!(
                 "if it comes from a third party, write `cluster.secret(\"{secret}\")`, and here `.env(\"{variable}\", secret!(\"{secret}\"))`; \
@@ -78,14 +78,14 @@ fn help(kind: &str, component: &Name, place: &TextPlace) -> String {
                  of that component"
             )
         }
-        TextPlace::File(_) => format!(
+        TextLocation::File(_) => format!(
             "write `cluster.secret(\"{secret}\")`, and join it into the text, as in `Value::from(\"key = \") + secret!(\"{secret}\")`; if it \
              belongs to another component, use the value of that component"
         ),
-        TextPlace::Option(_) if kind == "service" => format!(
+        TextLocation::Option(_) if kind == "service" => format!(
             "write `cluster.secret(\"{secret}\")` and `.env(\"KEY\", secret!(\"{secret}\"))`, and let the program read that variable"
         ),
-        TextPlace::Option("receiver") => "end the URL of a webhook before the secret, and add `.token()`, which appends it outside git".to_owned(),
-        TextPlace::Option(_) => "remove it: this option is committed in `generated/`".to_owned(),
+        TextLocation::Option("receiver") => "end the URL of a webhook before the secret, and add `.token()`, which appends it outside git".to_owned(),
+        TextLocation::Option(_) => "remove it: this option is committed in `generated/`".to_owned(),
     }
 }

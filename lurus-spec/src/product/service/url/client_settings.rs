@@ -66,7 +66,7 @@ impl ClientSettings<'_> {
     }
 
     /// Whether a value changes when the store turns TLS on, or a text has the path of the CA.
-    fn knows_of_tls(&self, to: &EndpointRef) -> bool {
+    fn is_tls_aware(&self, to: &EndpointRef) -> bool {
         self.parts().any(|part| {
             if let Part::IfTls { endpoint, .. }
             | Part::WithTls { endpoint, .. }
@@ -119,7 +119,7 @@ impl ClientSettings<'_> {
         (!self.has_password(to)).then(|| {
             URLS.warning(format!(
                 "the address in {} comes without a password",
-                typed.place
+                typed.location
             ))
             .primary(
                 typed.origin.clone(),
@@ -134,11 +134,11 @@ impl ClientSettings<'_> {
         let warning = |what: &str, why: String| {
             URLS.warning(format!(
                 "the address in {} comes without {what}",
-                typed.place
+                typed.location
             ))
             .primary(typed.origin.clone(), why)
         };
-        if transport != Transport::Plain && !self.knows_of_tls(to) {
+        if transport != Transport::Plaintext && !self.is_tls_aware(to) {
             let switch = match self.endpoints.protocol(to) {
                 "postgresql" => "`.ssl_mode()`",
                 _ => "`.tls()`",

@@ -16,7 +16,11 @@ pub(super) fn lines(plan: &Plan) -> Vec<String> {
         let what = format!("{what} of {owner}");
         lines.insert((owner.to_owned(), shell::line(["fixed", &what, value])));
     };
-    for workload in plan.workloads.iter().filter(|own| !own.volumes.is_empty()) {
+    for workload in plan
+        .workloads
+        .iter()
+        .filter(|other_workload| !other_workload.volumes.is_empty())
+    {
         let (name, members) = (workload.name.as_str(), workload.members.iter());
         for volume in &workload.volumes {
             add(name, "the volumes", volume.name);
@@ -59,7 +63,7 @@ fn summary(members: impl Iterator<Item = String>) -> String {
 }
 
 fn endpoint(member: &Member) -> String {
-    let ports = member.ports.iter().map(|own| own.port.to_string());
+    let ports = member.ports.iter().map(|port| port.port.to_string());
     format!("{} {}", member.address, shell::line(ports))
 }
 
@@ -72,7 +76,7 @@ fn version(store: &Workload) -> String {
     let own = series(&image, 1);
     let tag = own.rsplit(':').next().unwrap_or_default();
     let major = tag.split('-').take(1).map(str::to_owned);
-    let lines = build.recipe.lines();
+    let lines = build.dockerfile.lines();
     let bases = lines.filter_map(|line| line.strip_prefix("FROM ")?.split(' ').next());
     shell::line(bases.map(|base| series(base, 1)).chain(major))
 }

@@ -11,9 +11,11 @@ use crate::targets::{dockerfile, shell};
 impl Scripts<'_> {
     pub(super) fn members(&self, machine: &Machine<'_>, files: &FileTree) -> Vec<String> {
         let mut lines = Vec::new();
-        for turn in &self.plan.order {
+        for start_step in &self.plan.order {
             let members = machine.members.iter();
-            for (workload, member) in members.filter(|(own, _)| own.component == turn.component) {
+            for (workload, member) in
+                members.filter(|(own, _)| own.component == start_step.component)
+            {
                 lines.extend(self.properties(workload, member));
                 let [drain, put_back] = self.draining(machine, workload, member);
                 let functions = [
@@ -86,19 +88,16 @@ impl Scripts<'_> {
         workload: &Workload,
         member: &Member,
     ) -> [(&'static str, Option<String>); 6] {
-        let ask = |words: Option<&Vec<_>>| words.map(|words| self.ask(member, words));
-        let tries = workload
-            .tries
-            .as_ref()
-            .and_then(|words| words.split_first());
-        let validate = tries.map(|(program, words)| {
+        let ask = |args: Option<&Vec<_>>| args.map(|args| self.query(member, args));
+        let tries = workload.tries.as_ref().and_then(|args| args.split_first());
+        let validate = tries.map(|(program, args)| {
             let run = "docker compose run --rm --no-deps -T --entrypoint".split(' ');
             let run = run.chain([program.as_str(), member.name.as_str()]);
-            shell::line(run.chain(words.iter().map(String::as_str)))
+            shell::line(run.chain(args.iter().map(String::as_str)))
         });
         let serves = readiness::check(workload, member);
-        let setup = Some(&workload.container.setup).filter(|words| !words.is_empty());
-        let setup = setup.map(|words| format!("awaits_setup {}", self.ask(member, words)));
+        let setup = Some(&workload.container.setup).filter(|args| !args.is_empty());
+        let setup = setup.map(|args| format!("awaits_setup {}", self.query(member, args)));
         [
             ("validate", validate),
             ("setup", setup),
@@ -126,15 +125,15 @@ impl Scripts<'_> {
             };
             let servers = draining.servers.get(&member.name);
             if servers.is_some_and(|servers| servers.contains(&member.name)) {
-                let line = |words: &[String], seconds: u64| {
-                    let command = self.run(edge, words);
+                let line = |args: &[String], seconds: u64| {
+                    let command = self.run(edge, args);
                     format!(
                         "if_running {} {command} {seconds} {}",
                         edge.name, member.name
                     )
                 };
-                out.push(line(&draining.take_out, workload.stop.needed.as_secs()));
-                back.push(line(&draining.put_back, 0));
+                out.push(line(&draining.drain, workload.stop.needed.as_secs()));
+                back.push(line(&draining.undrain, 0));
             }
         }
         [out, back]
@@ -159,9 +158,10 @@ impl Scripts<'_> {
         let provided = workload
             .provided
             .iter()
-            .map(|own| (own.name.to_string(), &own.cost));
+            .map(|item| (item.name.to_string(), &item.cost));
         let serves = workload.tls.iter().flat_map(|tls| &tls.serves);
-        let internal = serves.map(|own| (format!("{}/{}", Tls::FOLDER, member.name), &own.renewal));
+        let internal =
+            serves.map(|item| (format!("{}/{}", Tls::FOLDER, member.name), &item.renewal));
         for (folder, cost) in provided.chain(internal) {
             let path = format!("provided/{folder}/{}", Content::CHAIN);
             add(&path, self.of_cost(cost, member));
@@ -188,8 +188,9 @@ impl Scripts<'_> {
     }
 
     fn of_cost(&self, cost: &Cost, member: &Member) -> Vec<String> {
-        let at =
-            |phase: &str, how: &str| format!("at {phase} {}", self.run(member, &shell::words(how)));
+        let at = |phase: &str, how: &str| {
+            format!("at {phase} {}", self.run(member, &shell::split_words(how)))
+        };
         let restart = "at restart renews".to_owned();
         match cost {
             Cost::Nothing => Vec::new(),

@@ -5,7 +5,7 @@ use crate::fixture::{NODES, Web, cluster, file, plan};
 use crate::localization::Words;
 use crate::model::ImageRef;
 use crate::name;
-use crate::plan::{Comparison, Index};
+use crate::plan::{DriftCheck, Index};
 use crate::product::node_exporter::NodeExporter;
 use crate::product::service::Service;
 use crate::template::check_against;
@@ -58,11 +58,14 @@ fn a_host_that_was_never_compared_is_noticed() {
     let mut cluster = cluster();
     cluster.add(NodeExporter::new("hosts").on(NODES));
     let system = |path: &str| file(&cluster, &format!("hosts/node-1/system/etc/{path}"));
-    let told = "/var/lib/lurus-test/described_differences.prom";
+    let metrics_file = "/var/lib/lurus-test/described_differences.prom";
     let made = system("tmpfiles.d/lurus-test.differences.conf");
-    assert!(made.contains(&format!("\nf {told} ")), "{made}");
+    assert!(made.contains(&format!("\nf {metrics_file} ")), "{made}");
     let tells = system("lurus-test/tell-differences");
-    assert!(tells.contains(&format!("\ntold={told}\n")), "{tells}");
+    assert!(
+        tells.contains(&format!("\ntold={metrics_file}\n")),
+        "{tells}"
+    );
     // Whatever sets up the host makes the file.
     let script = file(&cluster, "hosts/node-1/rollout.sh");
     assert!(script.contains("systemd-tmpfiles --create"), "{script}");
@@ -70,10 +73,10 @@ fn a_host_that_was_never_compared_is_noticed() {
 
 #[test]
 fn the_script_asks_what_status_asks() {
-    let mistakes = check_against(TEMPLATE, &Script::default());
-    assert!(mistakes.is_empty(), "{mistakes:?}");
+    let errors = check_against(TEMPLATE, &Script::default());
+    assert!(errors.is_empty(), "{errors:?}");
     let mut plan = plan(&watched(), "hosts");
-    let comparison = Comparison {
+    let comparison = DriftCheck {
         what: Words::from("the users' rights"),
         members: vec![name!("web-1"), name!("web-2")],
         command: ["compare", "all users"].map(str::to_owned).to_vec(),

@@ -46,9 +46,9 @@ pub(in crate::targets::k3s) fn text(plan: &Plan) -> String {
 }
 
 /// The line that runs the script on a host.
-pub(super) fn call(plan: &Plan, host: &str, words: &[&str]) -> String {
-    let (words, folder) = (shell::line(words), &plan.folder);
-    format!("ssh {host} sudo sh -s {words} < generated/{folder}/k3s/{PATH}")
+pub(super) fn call(plan: &Plan, host: &str, args: &[&str]) -> String {
+    let (args, folder) = (shell::line(args), &plan.folder);
+    format!("ssh {host} sudo sh -s {args} < generated/{folder}/k3s/{PATH}")
 }
 
 #[cfg(test)]
@@ -57,7 +57,7 @@ mod tests {
 
     #[test]
     fn the_template_reads_only_what_its_data_has() {
-        let mistakes = template::check_against(TEMPLATE, &Script::default());
-        assert!(mistakes.is_empty(), "{mistakes:?}");
+        let errors = template::check_against(TEMPLATE, &Script::default());
+        assert!(errors.is_empty(), "{errors:?}");
     }
 }

@@ -5,12 +5,12 @@ use std::thread;
 
 use anyhow::{Result, ensure};
 
-use super::{Snapshot, Trial};
+use super::{Scenario, Snapshot};
 use crate::light;
 use crate::machines::{Facts, Host, differences};
 use crate::one_server;
 use crate::output::{Outcome, is_preparation, names, verb};
-use crate::requests::{Kind, Request, aftermath, now};
+use crate::requests::{Kind, Request, now, recovery_window};
 use crate::site::{ROLLOUT, STATUS, eventually};
 use crate::step::Operation;
 
@@ -19,11 +19,11 @@ const POWER_CUT: f64 = 5.0;
 /// chrony cannot reload this file.
 const CHRONY: &str = "file /etc/chrony/conf.d/60-lurus-shop.conf";
 
-impl Trial<'_> {
+impl Scenario<'_> {
     /// Notes each check that fails, and returns the figures of the step.
     pub(super) fn check(&mut self, got_out: bool) -> Result<String> {
-        let (end, patience) = (now(), if got_out { 60.0 } else { 10.0 });
-        self.note("members", eventually(patience, || self.member_lists()));
+        let (end, timeout) = (now(), if got_out { 60.0 } else { 10.0 });
+        self.note("members", eventually(timeout, || self.member_lists()));
         if got_out {
             self.snapshot()?;
             let checks: [(_, fn(&Self) -> _); _] = [
@@ -51,12 +51,12 @@ impl Trial<'_> {
         }
         self.note(
             "requests",
-            eventually(patience, || self.clients.served_since(end)),
+            eventually(timeout, || self.clients.served_since(end)),
         );
         let requests = self.clients.stop()?;
-        self.note("requests", self.failures_are_excused(&requests));
+        self.note("requests", self.check_failures_expected(&requests));
         self.note("pause", self.pauses_fit_the_claim(&requests));
-        self.note("lock", self.migration_gave_way(&requests));
+        self.note("lock", self.check_migration_yielded(&requests));
         let writes = self.no_write_is_lost(&requests);
         self.note("writes", writes);
         self.note("documents", self.documents_are_intact());
@@ -87,7 +87,7 @@ impl Trial<'_> {
     }
 
     fn no_write_is_lost(&mut self, requests: &[Request]) -> Result<()> {
-        let given_up = self.given_up_by_restore();
+        let given_up = self.discarded_by_restore();
         for write in requests.iter().filter(|one| one.is_acknowledged_write()) {
             if !given_up.as_ref().is_some_and(|time| write.overlaps(time)) {
                 self.site.acknowledged.insert(write.id.clone());
@@ -173,7 +173,7 @@ impl Trial<'_> {
     }
 
     /// From the target of a restore to the end of the stage that replaces the data.
-    fn given_up_by_restore(&self) -> Option<std::ops::Range<f64>> {
+    fn discarded_by_restore(&self) -> Option<std::ops::Range<f64>> {
         let is_announced = |command: &Outcome| command.text.contains("what was written");
         let target = self
             .intent
@@ -189,8 +189,11 @@ impl Trial<'_> {
         Some(target..later.map(|(time, _)| *time).or(ended)?)
     }
 
-    fn failures_are_excused(&self, requests: &[Request]) -> Result<()> {
-        let explained = self.shocks.iter().map(|time| aftermath(requests, *time));
+    fn check_failures_expected(&self, requests: &[Request]) -> Result<()> {
+        let explained = self
+            .shocks
+            .iter()
+            .map(|time| recovery_window(requests, *time));
         let explained = Vec::from_iter(explained.chain(self.booting.iter().cloned()));
         // The gateway gives Redis 2 s. Such a request has passed every proxy.
         let is_own_timeout = |error: &str| {
@@ -227,7 +230,7 @@ impl Trial<'_> {
             let keys = differences(&before[&host], &facts);
             changes.extend(keys.iter().map(|key| format!("{host}: {key}")));
         }
-        let edited = self.site.must("git status --porcelain")?;
+        let edited = self.site.run_ok("git status --porcelain")?;
         changes.extend(edited.lines().map(str::to_owned));
         none("a refused command has changed something", changes)
     }
@@ -250,7 +253,7 @@ impl Trial<'_> {
     }
 
     fn nothing_to_do(&self) -> Result<()> {
-        let plan = self.site.must("cargo xtask rollout shop --plan")?;
+        let plan = self.site.run_ok("cargo xtask rollout shop --plan")?;
         ensure!(plan.contains("nothing to do"), "it has more to do:\n{plan}");
         Ok(())
     }
@@ -279,18 +282,18 @@ impl Trial<'_> {
                 Facts::from_iter(members.concat().into_iter().map(up)),
             )
         };
-        let number = (site.place("primary")? + 1).to_string();
+        let number = (site.host_index("primary")? + 1).to_string();
         let mut listed = site.machines.facts(host, &[function, &number])?;
         if site.description.is_light {
             listed.extend(light::nats_servers(site)?);
         }
-        let wrong = differences(&described, &listed).into_iter().map(|member| {
+        let problems = differences(&described, &listed).into_iter().map(|member| {
             let state = listed.get(member).map_or("not listed", String::as_str);
             format!("{member}: {state}")
         });
         none(
             "the stores' member lists differ from the description",
-            wrong,
+            problems,
         )
     }
 
@@ -350,10 +353,10 @@ impl Trial<'_> {
 
 /// Fails with the first of these, if there are any.
 pub(crate) fn none(what: &str, items: impl IntoIterator<Item = impl ToString>) -> Result<()> {
-    const SHOWN: usize = 12;
+    const MAX_LISTED: usize = 12;
     let mut items = Vec::from_iter(items.into_iter().map(|item| item.to_string()));
-    if items.len() > SHOWN {
-        let more = items.split_off(SHOWN).len();
+    if items.len() > MAX_LISTED {
+        let more = items.split_off(MAX_LISTED).len();
         items.push(format!("and {more} more"));
     }
     ensure!(items.is_empty(), "{what}:\n    {}", items.join("\n    "));

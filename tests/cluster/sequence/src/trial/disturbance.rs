@@ -6,7 +6,7 @@ use std::process::Child;
 use anyhow::{Result, ensure};
 use fs_err as fs;
 
-use super::Trial;
+use super::Scenario;
 use super::terminal::interrupt;
 use crate::clients::NOT_IN_DNS;
 use crate::machines::Host;
@@ -50,7 +50,7 @@ impl Fault {
             };
             let mut victims = Vec::new();
             for host in hosts {
-                let place = site.place(host)?;
+                let place = site.host_index(host)?;
                 victims.push((place + 1, site.description.hosts[place]));
             }
             fault.pending.push_back((disturbance, moment, victims));
@@ -68,7 +68,7 @@ impl Fault {
     }
 
     /// Whether a command may be waiting for the end of a disturbance.
-    pub(super) fn is_lasting(&self) -> bool {
+    pub(super) fn is_persistent(&self) -> bool {
         self.active.iter().any(|(what, victims)| {
             !victims.is_empty() && !matches!(what, Disturbance::EtcdRemoved { .. })
         })
@@ -80,7 +80,7 @@ impl Fault {
     }
 }
 
-impl Trial<'_> {
+impl Scenario<'_> {
     pub(super) fn strikes_at(&self, moment: &Moment) -> bool {
         self.fault.next_moment() == Some(moment)
     }
@@ -132,7 +132,7 @@ impl Trial<'_> {
 
     /// "Fix the cause" of the last command's end. Returns the command that the manual then asks for, if any.
     pub(super) fn heal(&mut self) -> Result<Option<String>> {
-        let (mut next, was_lasting) = (None, self.fault.is_lasting());
+        let (mut next, was_lasting) = (None, self.fault.is_persistent());
         let is_cut_short = self.fault.has_hit_command
             && self.commands.last().is_some_and(|last| !last.succeeded());
         let staying = if is_cut_short {
@@ -147,7 +147,7 @@ impl Trial<'_> {
                 Disturbance::Killed | Disturbance::Reverted | Disturbance::EtcdRemoved { .. } => {}
                 Disturbance::OtherClone => self.site.change_clone()?,
                 Disturbance::LostAnswer => fs::remove_dir_all(self.site.machines.path("drops"))?,
-                Disturbance::HostReturns { .. } => self.bring_back(victims[0].1)?,
+                Disturbance::HostReturns { .. } => self.revive(victims[0].1)?,
                 Disturbance::HostLost { .. }
                     if !self.site.description.hosts.contains(&victims[0].1) => {}
                 Disturbance::HostLost { .. } => {
@@ -162,7 +162,7 @@ impl Trial<'_> {
                 }
             }
         }
-        if was_lasting && !self.fault.is_lasting() {
+        if was_lasting && !self.fault.is_persistent() {
             println!("!! healed");
             // An unfinished operation may keep members unhealthy: then the commands have to say what helps.
             let began = now();
@@ -175,14 +175,14 @@ impl Trial<'_> {
         Ok(next)
     }
 
-    fn bring_back(&mut self, host: Host) -> Result<()> {
+    fn revive(&mut self, host: Host) -> Result<()> {
         let machines = &mut self.site.machines;
         if self
             .commands
             .iter()
             .any(|command| command.text.contains("keep it out of DNS"))
         {
-            fs::write(machines.path(NOT_IN_DNS), machines.entrance(host))?;
+            fs::write(machines.path(NOT_IN_DNS), machines.ssh_address(host))?;
         }
         machines.power_on(host)
     }
@@ -191,14 +191,14 @@ impl Trial<'_> {
         for (number, host) in victims {
             self.site
                 .machines
-                .ask(*host, &[function, &number.to_string()])?;
+                .exec(*host, &[function, &number.to_string()])?;
         }
         Ok(())
     }
 
     pub(super) fn members_are_ready(&self) -> Result<()> {
         for &host in &self.site.machines.running {
-            ensure!(self.site.machines.ask(host, &["unready"])?.is_empty());
+            ensure!(self.site.machines.exec(host, &["unready"])?.is_empty());
         }
         self.site.primary_host().map(drop)
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use anyhow::{Context as _, Result, ensure};
 
-use super::{Trial, none};
+use super::{Scenario, none};
 use crate::description::KEY;
 use crate::machines::Host;
 use crate::output::is_preparation;
@@ -20,28 +20,30 @@ pub(super) fn timeline(site: &Site) -> Result<u32> {
     Ok(u32::from_str_radix(&digits, 16)?)
 }
 
-impl Trial<'_> {
+impl Scenario<'_> {
     pub(super) fn runs_as_described(&self) -> Result<()> {
         let (site, description) = (&self.site, &self.site.description);
-        let mut wrong = Vec::new();
+        let mut problems = Vec::new();
         let mut compare = |what: &str, found: String, described: String| {
             if found != described {
-                wrong.push(format!("{what}: {found:?} in place of {described:?}"));
+                problems.push(format!("{what}: {found:?} in place of {described:?}"));
             }
         };
         for (member, host) in description.members("web") {
-            let image = site.machines.ask(host, &["image_of", &member])?;
+            let image = site.machines.exec(host, &["image_of", &member])?;
             compare(&member, image, description.application(description.release));
         }
         if description.is_light {
-            return none("members do not run as described", wrong);
+            return none("members do not run as described", problems);
         }
         let show = description
             .parameters()
             .map(|(name, _)| format!("SHOW {name};"));
         let values = description.parameters().map(|(_, value)| value);
         for (member, host) in description.members("pg") {
-            let live = site.machines.ask(host, &["sql", &member, &show.concat()])?;
+            let live = site
+                .machines
+                .exec(host, &["sql", &member, &show.concat()])?;
             compare(&member, live, values.join("\n"));
         }
         let memory = site.cache_settings()?.remove("redis maxmemory");
@@ -50,7 +52,7 @@ impl Trial<'_> {
         if let Some(days) = description.backup_days {
             let mut hosts = description.hosts.iter().take(3);
             let host = *hosts.next_back().context("there is no host")?;
-            let kept = site.machines.ask(host, &["backup_retention"])?;
+            let kept = site.machines.exec(host, &["backup_retention"])?;
             compare("backups", kept, format!("repo1-retention-full={days}"));
         }
         let migrated = site.sql("TABLE migrations")?;
@@ -58,21 +60,21 @@ impl Trial<'_> {
             .lines()
             .any(|row| row == description.release.to_string())
         {
-            wrong.push("the migration has not run".to_owned());
+            problems.push("the migration has not run".to_owned());
         }
-        none("members do not run as described", wrong)
+        none("members do not run as described", problems)
     }
 
     /// Exactly the passwords that were rotated have changed.
     pub(super) fn secrets(&self) -> Result<()> {
         let now = self.site.secrets()?;
-        let wrong = self.before.secrets.iter().filter(|(name, value)| {
+        let problems = self.before.secrets.iter().filter(|(name, value)| {
             let is_rotated = matches!(&self.step.operation, Operation::Rotate { what } if what == *name || what == "passwords" && *name != KEY);
             now.get(*name).is_none_or(|new| (new != *value) != is_rotated)
         });
         none(
             "these have changed, or should have",
-            wrong.map(|(name, _)| name),
+            problems.map(|(name, _)| name),
         )
     }
 
@@ -143,7 +145,7 @@ impl Trial<'_> {
             let (all, kept) = (self.site.description.members("web"), self.untouched("web"));
             ensure!(kept.len() + 1 >= all.len(), "it has spared only {kept:?}");
         } else if *operation == Operation::Grow && is_orderly {
-            let log = self.site.must("cargo xtask logs shop backups-1")?;
+            let log = self.site.run_ok("cargo xtask logs shop backups-1")?;
             ensure!(
                 !log.contains(" missing"),
                 "the WAL archive has a gap:\n{log}"
@@ -162,14 +164,16 @@ impl Trial<'_> {
         } else if *operation == Operation::ShorterBackups {
             let shown = "allowed danger to data: backups keep";
             ensure!(
-                self.commands.iter().any(|own| own.text.contains(shown)),
+                self.commands
+                    .iter()
+                    .any(|candidate| candidate.text.contains(shown)),
                 "no plan has shown the danger"
             );
         } else if *operation == Operation::Switchover {
             ensure!(promotions > 0, "the primary is the same");
         } else if *operation == Operation::Backup {
             let (member, host) = self.site.primary()?;
-            let newest = self.site.machines.ask(host, &["newest_backup", &member])?;
+            let newest = self.site.machines.exec(host, &["newest_backup", &member])?;
             ensure!(
                 newest.parse::<f64>()? > self.before.time,
                 "there is no new backup"
@@ -177,7 +181,7 @@ impl Trial<'_> {
         } else if *operation == Operation::Copy {
             let copied = self
                 .site
-                .must("cargo xtask psql shop-staging -- -Atc 'TABLE ledger'")?;
+                .run_ok("cargo xtask psql shop-staging -- -Atc 'TABLE ledger'")?;
             let copied = BTreeSet::from_iter(
                 copied
                     .lines()

@@ -4,13 +4,13 @@ use std::ops::Range;
 
 use anyhow::{Context as _, Result, ensure};
 
-use super::Trial;
+use super::Scenario;
 use crate::requests::{Request, now};
 use crate::site::eventually;
 use crate::step::Disturbance;
 
 /// The seconds without any write that it may cost in all.
-const MOST: f64 = 10.0;
+const MAX_PAUSE: f64 = 10.0;
 /// Several writes a second are usual, so a longer gap between two is a stall.
 const USUAL_GAP: f64 = 2.0;
 
@@ -22,7 +22,7 @@ pub(super) struct Blocker {
     ended: f64,
 }
 
-impl Trial<'_> {
+impl Scenario<'_> {
     /// Whether nothing but an idle transaction disturbs the step. That excuses no restart and no failed request.
     pub(super) fn is_only_blocked(&self) -> bool {
         matches!(
@@ -34,7 +34,7 @@ impl Trial<'_> {
     pub(super) fn leave_transaction_idle(&mut self) -> Result<()> {
         let site = &*self.site;
         let (member, host) = site.primary()?;
-        site.machines.ask(host, &["idle_transaction", &member])?;
+        site.machines.exec(host, &["idle_transaction", &member])?;
         let holder = format!(
             "SELECT pid {SESSION} AND pid IN (SELECT pid FROM pg_locks WHERE relation = 'ledger'::regclass)"
         );
@@ -48,7 +48,7 @@ impl Trial<'_> {
         self.site.sql(&end).map(drop)
     }
 
-    pub(super) fn migration_gave_way(&self, requests: &[Request]) -> Result<()> {
+    pub(super) fn check_migration_yielded(&self, requests: &[Request]) -> Result<()> {
         if !self.is_disturbed_by(&Disturbance::IdleTransaction) {
             return Ok(());
         }
@@ -61,7 +61,7 @@ impl Trial<'_> {
         let (began, _) = migration.context("no migration has begun")?;
         let cost = stalled(requests, *began..self.blocker.ended);
         println!("!! the blocked migration has stalled writes for {cost:.1} s");
-        ensure!(cost <= MOST, "writes stalled for {cost:.1} s");
+        ensure!(cost <= MAX_PAUSE, "writes stalled for {cost:.1} s");
         Ok(())
     }
 }
@@ -90,8 +90,8 @@ mod tests {
             ended,
             error: None,
         });
-        assert!(stalled(&writes, 0.0..9.0) < MOST);
-        assert!(stalled(&writes, 0.0..15.5) > MOST);
-        assert!(stalled(&writes, 14.5..30.0) > MOST);
+        assert!(stalled(&writes, 0.0..9.0) < MAX_PAUSE);
+        assert!(stalled(&writes, 0.0..15.5) > MAX_PAUSE);
+        assert!(stalled(&writes, 14.5..30.0) > MAX_PAUSE);
     }
 }

@@ -2,7 +2,7 @@
 
 use anyhow::{Context as _, Result, ensure};
 
-use super::{MOST_COMMANDS, SETTLING, Trial};
+use super::{MAX_COMMANDS, SETTLING, Scenario};
 use crate::light;
 use crate::output::verb;
 use crate::requests::{Kind, now};
@@ -11,21 +11,21 @@ use crate::site::{ROLLOUT, STATUS, eventually};
 /// Redis Cluster, NATS and Consul.
 const LIGHT_STORES: usize = 3;
 
-impl Trial<'_> {
+impl Scenario<'_> {
     pub(super) fn lose_majority(&mut self) -> Result<()> {
         let (lost, began) = (self.intent.hosts.clone(), now());
         self.fault.has_struck = true;
         for &host in &lost {
             self.site.machines.power_off(host)?;
         }
-        let most = if self.site.description.is_light {
+        let max = if self.site.description.is_light {
             LIGHT_STORES
         } else {
-            MOST_COMMANDS - 1
+            MAX_COMMANDS - 1
         };
         while let Some(line) = eventually(SETTLING, || self.needed_procedure())? {
             ensure!(
-                self.commands.len() < most,
+                self.commands.len() < max,
                 "`{line}` would be more than one command for each store"
             );
             ensure!(self.type_line(&line)?.succeeded(), "`{line}` has failed");
@@ -36,7 +36,7 @@ impl Trial<'_> {
             "the rollout onto the new hosts has failed"
         );
         self.announced.push((&Kind::ALL, began..now()));
-        light::remove_own_streams(self.site, self.step)?;
+        light::remove_app_streams(self.site, self.step)?;
         ensure!(self.advised_by_status()?.is_none(), "`status` advises more");
         Ok(())
     }

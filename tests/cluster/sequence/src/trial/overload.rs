@@ -5,19 +5,19 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
 
-use super::Trial;
+use super::Scenario;
 use crate::requests::now;
 use crate::site::eventually;
 
 /// Every check has failed several times by then.
-const LASTING: Duration = Duration::from_secs(40);
+const DURATION: Duration = Duration::from_secs(40);
 
-impl Trial<'_> {
+impl Scenario<'_> {
     /// Takes two functions of `host.sh`. It notes no shock, which would excuse an outage.
     pub(super) fn strain(&self, begin: &str, end: &str) -> Result<()> {
         self.on_all_hosts(begin)?;
-        let half_way = now() + LASTING.as_secs_f64() / 2.0;
-        sleep(LASTING);
+        let half_way = now() + DURATION.as_secs_f64() / 2.0;
+        sleep(DURATION);
         // On starved hosts, one request can take longer than the second half.
         let served = eventually(45.0, || self.clients.served_since(half_way));
         let requests = self.clients.requests();
@@ -39,7 +39,7 @@ impl Trial<'_> {
     fn on_all_hosts(&self, function: &str) -> Result<()> {
         println!("!! {function} on all hosts");
         for &host in &self.site.machines.running {
-            self.site.machines.ask(host, &[function])?;
+            self.site.machines.exec(host, &[function])?;
         }
         Ok(())
     }

@@ -2,15 +2,15 @@
 
 use anyhow::{Result, ensure};
 
-use super::Trial;
-use crate::requests::{Request, aftermath};
+use super::Scenario;
+use crate::requests::{Request, recovery_window};
 
 /// The seconds that PostgreSQL's default timers add up to, for a description without a time.
 const UNCLAIMED: f64 = 40.0;
 /// All hosts share one busy machine.
 const ALLOWANCE: f64 = 2.0;
 
-impl Trial<'_> {
+impl Scenario<'_> {
     pub(super) fn pauses_fit_the_claim(&self, requests: &[Request]) -> Result<()> {
         if self.site.description.hosts.len() < 3 {
             return Ok(());
@@ -48,7 +48,7 @@ fn claimed(guarantees: &str) -> Option<f64> {
 
 /// Until the last failed request began. When it ended says more about the client's timeout.
 fn cost(requests: &[Request], lost: f64, until: f64) -> f64 {
-    let end = aftermath(requests, lost).end.min(until);
+    let end = recovery_window(requests, lost).end.min(until);
     let failed = requests
         .iter()
         .filter(|one| one.error.is_some() && one.began < end);

@@ -2,14 +2,14 @@
 
 use anyhow::{Context as _, Result};
 
-use super::Trial;
+use super::Scenario;
 use crate::requests::now;
 use crate::site::{STATUS, eventually};
 
 /// Roles return only once their members have been in sync for a while.
-const LONGEST_FAILBACK: f64 = 600.0;
+const MAX_FAILBACK: f64 = 600.0;
 
-impl Trial<'_> {
+impl Scenario<'_> {
     pub(super) fn cut_power(&mut self) -> Result<()> {
         self.fault.has_struck = true;
         for host in self.intent.hosts.clone() {
@@ -20,9 +20,9 @@ impl Trial<'_> {
             self.wait_for_clients()?;
             let began = now();
             self.site.machines.power_on(host)?;
-            eventually(LONGEST_FAILBACK, || self.members_are_ready())?;
+            eventually(MAX_FAILBACK, || self.members_are_ready())?;
             self.booting.push(began..now());
-            eventually(LONGEST_FAILBACK, || self.site.must(STATUS))
+            eventually(MAX_FAILBACK, || self.site.run_ok(STATUS))
                 .context("the cluster does not heal by itself")?;
             println!("!! healed {:.0} s after the boot", now() - began);
         }

@@ -7,7 +7,7 @@ use anyhow::{Context as _, Result, ensure};
 use fs_err as fs;
 use serde::Deserialize;
 
-use super::{SETTLING, Snapshot, Trial, none};
+use super::{SETTLING, Scenario, Snapshot, none};
 use crate::machines::{Facts, Host};
 use crate::output::{Outcome, verb};
 use crate::site::eventually;
@@ -25,8 +25,8 @@ struct Prediction {
     voters: BTreeMap<String, BTreeSet<String>>,
 }
 
-impl Trial<'_> {
-    pub(super) fn ask_for_predictions(&self, command: &mut Command) -> Result<()> {
+impl Scenario<'_> {
+    pub(super) fn enable_predictions(&self, command: &mut Command) -> Result<()> {
         let path = self.site.machines.path(FILE);
         command.env("LURUS_PREDICTIONS", &path);
         Ok(fs::write(path, "")?)
@@ -52,8 +52,8 @@ impl Trial<'_> {
             let facts = eventually(SETTLING, || machines.facts(host, &["running_members"]))?;
             after.insert(host, facts);
         }
-        let wrong = surprises(&stages, is_killed, &members(before), &members(&after));
-        none("the replay was wrong", wrong)?;
+        let problems = surprises(&stages, is_killed, &members(before), &members(&after));
+        none("the replay was wrong", problems)?;
         if !is_killed && !self.site.description.is_light {
             eventually(60.0, || self.has_predicted_roles(last))?;
         }
@@ -73,7 +73,7 @@ impl Trial<'_> {
         );
         let is_undisturbed = match outcome.code {
             Some(code) => code == 0 && (!self.fault.has_struck || self.is_only_blocked()),
-            None => is_only_killed && !self.fault.is_lasting(),
+            None => is_only_killed && !self.fault.is_persistent(),
         };
         has_typed_effects
             && is_undisturbed
@@ -95,7 +95,7 @@ impl Trial<'_> {
         let voters = voters.iter().map(|voter| self.locate(voter));
         let voters = voters.collect::<Result<Vec<_>>>()?;
         let (member, host) = voters[0];
-        let found = self.site.machines.ask(host, &["etcd_voters", member])?;
+        let found = self.site.machines.exec(host, &["etcd_voters", member])?;
         let found = BTreeSet::from_iter(found.lines().map(str::to_owned));
         let entry = |(member, host): (&str, Host)| format!("{member} at {}", host.address());
         let predicted = BTreeSet::from_iter(voters.into_iter().map(entry));
@@ -132,7 +132,7 @@ fn surprises(stages: &[Prediction], is_killed: bool, before: &Facts, after: &Fac
     if let Some(last) = stages.last().filter(|_| is_killed) {
         running.retain(|&member, _| !last.stops.contains(member) && !last.starts.contains(member));
     }
-    let wrong = running.into_iter().filter_map(|(member, &runs)| {
+    let problems = running.into_iter().filter_map(|(member, &runs)| {
         let stops = stages.iter().any(|stage| stage.stops.contains(member));
         let starts = stages.iter().any(|stage| stage.starts.contains(member));
         let how = match (before.get(member), after.get(member)) {
@@ -144,7 +144,7 @@ fn surprises(stages: &[Prediction], is_killed: bool, before: &Facts, after: &Fac
         };
         Some(format!("{member} {how}"))
     });
-    wrong.collect()
+    problems.collect()
 }
 
 #[cfg(test)]

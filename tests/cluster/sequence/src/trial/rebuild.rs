@@ -14,7 +14,7 @@ pub(crate) fn run(site: &mut Site) -> Result<()> {
     let (primary, host) = site.primary()?;
     // This archives the newest WAL, so that the restore may lose nothing.
     let machines = &mut site.machines;
-    machines.ask(host, &["inside", &primary, "pgbackrest", "check"])?;
+    machines.exec(host, &["inside", &primary, "pgbackrest", "check"])?;
 
     let (repository, copy) = (site.description.hosts[2], machines.path("backups.tar"));
     output(
@@ -29,7 +29,7 @@ pub(crate) fn run(site: &mut Site) -> Result<()> {
             .stdin(File::open(&copy)?),
     )?;
     site.change_clone()?;
-    site.must("cargo xtask restore shop --site --confirm shop")?;
+    site.run_ok("cargo xtask restore shop --site --confirm shop")?;
 
     eventually(60.0, || {
         let new = facts(site)?;

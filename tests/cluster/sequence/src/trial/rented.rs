@@ -2,11 +2,11 @@
 
 use anyhow::{Result, ensure};
 
-use super::Trial;
+use super::Scenario;
 use crate::site::STATUS;
 use crate::step::Operation;
 
-impl Trial<'_> {
+impl Scenario<'_> {
     pub(super) fn is_reached_from_outside(&self) -> Result<()> {
         let site = &self.site;
         if !site.machines.is_rented {
@@ -18,7 +18,7 @@ impl Trial<'_> {
             .find(|line| line.contains(" answers 200 at "))
             .unwrap_or_default();
         for &host in site.description.hosts.iter().take(3) {
-            let (ipv4, ipv6) = (site.machines.entrance(host), host.ipv6());
+            let (ipv4, ipv6) = (site.machines.ssh_address(host), host.ipv6());
             ensure!(
                 answers.contains(&ipv4) && answers.contains(&ipv6),
                 "`status` says:\n{status}"
@@ -44,10 +44,13 @@ impl Trial<'_> {
         if self.step.operation != Operation::BadRelease || self.fault.has_struck {
             return Ok(());
         }
-        let log = self.site.must("cargo xtask logs shop web --since 1h")?;
+        let log = self.site.run_ok("cargo xtask logs shop web --since 1h")?;
         let line = format!("release bad-{} starts", self.site.history.len());
         ensure!(log.contains(&line), "`{line}` is not in:\n{log}");
-        let is_shown = self.commands.iter().any(|own| own.text.contains(&line));
+        let is_shown = self
+            .commands
+            .iter()
+            .any(|command| command.text.contains(&line));
         ensure!(is_shown, "the rollout has not shown the instance's log");
         Ok(())
     }

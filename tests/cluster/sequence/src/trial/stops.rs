@@ -2,7 +2,7 @@
 
 use anyhow::{Context as _, Result, ensure};
 
-use super::{SETTLING, Trial};
+use super::{SETTLING, Scenario};
 use crate::light;
 use crate::machines::Host;
 use crate::output::confirmed;
@@ -12,7 +12,7 @@ use crate::site::{STATUS, eventually};
 /// How long the first AOF is made to take.
 const FIRST_AOF_MICROSECONDS: u64 = 10_000_000;
 
-impl Trial<'_> {
+impl Scenario<'_> {
     /// The stopped members may have writes that the survivor lacks, so no recovery may discard them.
     pub(super) fn stop_majority(&mut self) -> Result<()> {
         self.recoveries_refuse("")?;
@@ -41,7 +41,7 @@ impl Trial<'_> {
     pub(super) fn stop_replica_early(&mut self) -> Result<()> {
         let ask = |member: &str, command: &str| {
             let line = format!("cargo xtask exec shop {member} <<<'{command}' 2>/dev/null");
-            self.site.must(&line)
+            self.site.run_ok(&line)
         };
         let is_replica =
             |member: &str| ask(member, "ROLE").is_ok_and(|role| role.contains("slave"));
@@ -57,8 +57,8 @@ impl Trial<'_> {
             &format!("CONFIG SET rdb-key-save-delay {delay} appendonly yes"),
         )?;
         let machines = &self.site.machines;
-        let report = machines.ask(host, &["stop_and_report", &member])?;
-        machines.ask(host, &["start_member", &member])?;
+        let report = machines.exec(host, &["stop_and_report", &member])?;
+        machines.exec(host, &["start_member", &member])?;
         ensure!(
             report.starts_with("0\n") && report.contains("Writing initial AOF"),
             "{member} has not ended by itself after its first AOF:\n{report}"
@@ -85,13 +85,13 @@ impl Trial<'_> {
     fn on_members(&self, function: &str, members: &[(String, Host)]) -> Result<()> {
         for (member, host) in members {
             println!("!! {function} {member}");
-            self.site.machines.ask(*host, &[function, member])?;
+            self.site.machines.exec(*host, &[function, member])?;
         }
         Ok(())
     }
 
     fn wait_for_clean_status(&self) -> Result<()> {
-        let status = eventually(2.0 * SETTLING, || self.site.must(STATUS));
+        let status = eventually(2.0 * SETTLING, || self.site.run_ok(STATUS));
         status
             .map(drop)
             .context("the cluster does not heal by itself")

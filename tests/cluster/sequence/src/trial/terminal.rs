@@ -9,21 +9,21 @@ use std::time::Duration;
 use anyhow::{Result, ensure};
 use fs_err as fs;
 
-use super::Trial;
+use super::Scenario;
 use crate::machines::output;
 use crate::output::{Outcome, Stage, is_preparation};
 use crate::requests::{Kind, announced, now};
 use crate::step::{Disturbance, Moment, Operation};
 
 /// After so many seconds in one stage the operator presses Ctrl-C: if the cause is plain to see, and if not.
-const PATIENCE_WITH_FAULT: f64 = 90.0;
-const PATIENCE: f64 = 420.0;
+const FAULT_TIMEOUT: f64 = 90.0;
+const TIMEOUT: f64 = 420.0;
 /// The same for a check that waits for a host which has just died.
-const PATIENCE_WITH_DEAD_HOST: f64 = 45.0;
+const DEAD_HOST_TIMEOUT: f64 = 45.0;
 /// The seconds in which the virtual IP has moved, from the beginning of the stage that gives it up.
 const VIRTUAL_IP_MOVE: f64 = 5.0;
 
-impl Trial<'_> {
+impl Scenario<'_> {
     /// Types a line once, or as often as a disturbance `at each` stops it.
     pub(super) fn type_until_undisturbed(&mut self, line: &str) -> Result<Outcome> {
         let (repeats, drops) = (
@@ -54,7 +54,7 @@ impl Trial<'_> {
         let path = self.site.machines.path("terminal");
         fs::remove_file(&path).ok();
         let mut command = self.site.shell(line);
-        self.ask_for_predictions(&mut command)?;
+        self.enable_predictions(&mut command)?;
         let mut child = command.stdout(File::create(&path)?).spawn()?;
         let text = self.watch(&mut child, BufReader::new(File::open(&path)?))?;
         let outcome = Outcome {
@@ -128,12 +128,12 @@ impl Trial<'_> {
                 .last()
                 .is_some_and(|(_, title)| title.starts_with("wait until"));
             let is_hopeless = is_waiting && self.fault.has_dead_host && self.fault.has_hit_command;
-            let patience = match self.fault.is_lasting() {
-                true if is_hopeless => PATIENCE_WITH_DEAD_HOST,
-                true => PATIENCE_WITH_FAULT,
-                false => PATIENCE,
+            let timeout = match self.fault.is_persistent() {
+                true if is_hopeless => DEAD_HOST_TIMEOUT,
+                true => FAULT_TIMEOUT,
+                false => TIMEOUT,
             };
-            if now() - last_progress > patience {
+            if now() - last_progress > timeout {
                 interrupt(child)?;
                 last_progress = now();
             }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail, ensure};
 
-use super::{SETTLING, Trial, effects};
+use super::{SETTLING, Scenario, effects};
 use crate::machines::Host;
 use crate::requests::now;
 use crate::site::{STATUS, eventually};
@@ -26,7 +26,7 @@ enum Round {
     Forgotten,
 }
 
-impl Trial<'_> {
+impl Scenario<'_> {
     pub(super) fn restart_hastily(&mut self, rounds: u32) -> Result<()> {
         self.fault.has_struck = true;
         let (began, mut taken, mut has_skipped) = (now(), BTreeSet::new(), false);
@@ -43,8 +43,8 @@ impl Trial<'_> {
             let is_skipped = !history
                 .lines()
                 .any(|line| line.starts_with(&format!("{short}\t")));
-            let fate = if is_skipped { "skipped" } else { "continued" };
-            println!("!! round {number}: timeline {short} was {fate} by {timeline}");
+            let policy = if is_skipped { "skipped" } else { "continued" };
+            println!("!! round {number}: timeline {short} was {policy} by {timeline}");
             has_skipped |= is_skipped;
             ensure!(
                 taken.insert(short) && taken.insert(timeline),
@@ -56,7 +56,7 @@ impl Trial<'_> {
             has_skipped,
             "no member that had missed a timeline was promoted"
         );
-        eventually(SETTLING, || self.site.must(STATUS)).map(drop)
+        eventually(SETTLING, || self.site.run_ok(STATUS)).map(drop)
     }
 
     pub(super) fn take_timeline_twice(&mut self) -> Result<()> {
@@ -101,8 +101,8 @@ impl Trial<'_> {
             bail!("this needs three members");
         };
         if round != Round::Race {
-            machines.ask(one.1, &["block_replication", &other.1.address()])?;
-            machines.ask(other.1, &["block_replication", &one.1.address()])?;
+            machines.exec(one.1, &["block_replication", &other.1.address()])?;
+            machines.exec(other.1, &["block_replication", &one.1.address()])?;
         }
         let (second, timeline) = self.stop_all(&first, [one, other])?;
         self.on_each("allow_replication", &[one, other])?;
@@ -158,11 +158,11 @@ impl Trial<'_> {
             let [one, other] = standbys;
             let watches = [(one, other), (other, one)].map(|(own, peer)| {
                 scope.spawn(move || -> Result<_> {
-                    let digits = machines.ask(own.1, &["stop_once_promoted", &own.0])?;
+                    let digits = machines.exec(own.1, &["stop_once_promoted", &own.0])?;
                     if digits.is_empty() {
                         return Ok(None);
                     }
-                    machines.ask(peer.1, &["stop_member", &peer.0])?;
+                    machines.exec(peer.1, &["stop_member", &peer.0])?;
                     Ok(Some((own, u32::from_str_radix(&digits, 16)?)))
                 })
             });
@@ -178,7 +178,7 @@ impl Trial<'_> {
         thread::scope(|scope| {
             let calls = members
                 .iter()
-                .map(|(name, host)| scope.spawn(move || machines.ask(*host, &[function, name])));
+                .map(|(name, host)| scope.spawn(move || machines.exec(*host, &[function, name])));
             let mut calls = Vec::from_iter(calls).into_iter();
             calls.try_for_each(|call| call.join().expect("no call panics").map(drop))
         })

@@ -18,7 +18,7 @@ use crate::service::CheckResult;
 const REFUSED: usize = 20;
 
 /// The number of requests after them, enough to reach every server of a small cluster.
-const ASKED: usize = 6;
+const REQUESTS: usize = 6;
 
 /// The number of unfinished bodies, and the size of each. Together they are larger than the edge's memory.
 const BODIES: usize = 5;
@@ -56,7 +56,7 @@ impl Https {
     }
 
     async fn is_refused(&self, member: &AddressedMember, route: &Route) -> Result<()> {
-        let client = Client::secure(member.address.socket(), &route.host, &self.authority)?;
+        let client = Client::secure(member.address.socket(), &route.host, &self.ca)?;
         for _ in 0..REFUSED {
             let status = client.unusual(&route.path).await?.status;
             ensure!(
@@ -68,7 +68,7 @@ impl Https {
     }
 
     async fn is_filled(&self, member: &AddressedMember, route: &Route) -> Result<()> {
-        let client = Client::secure(member.address.socket(), &route.host, &self.authority)?;
+        let client = Client::secure(member.address.socket(), &route.host, &self.ca)?;
         let bodies = (0..BODIES).map(|_| client.post_unfinished(&route.path, BODY));
         let sent = tokio::time::timeout(SENT, join_all(bodies));
         // If the edge runs out of memory and a process is killed, the requests that run at the same time fail.
@@ -83,8 +83,8 @@ impl Https {
 
     /// Checks that other clients get answers.
     async fn is_served(&self, member: &AddressedMember, route: &Route) -> Result<()> {
-        let others = (0..ASKED).map(async |_| {
-            let client = Client::secure(member.address.socket(), &route.host, &self.authority)?;
+        let others = (0..REQUESTS).map(async |_| {
+            let client = Client::secure(member.address.socket(), &route.host, &self.ca)?;
             // Events may arrive together here, because sending the bodies keeps a small machine busy.
             let answered = match route.streaming {
                 true => !client.events(&route.path).await?.is_empty(),

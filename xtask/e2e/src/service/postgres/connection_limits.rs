@@ -9,50 +9,50 @@ use anyhow::{Context as _, Result};
 use futures_util::future::join_all;
 use tokio_postgres::Config;
 
-use super::endpoints::{leads_to, toward};
+use super::endpoints::{connects_to, toward};
 use super::{Postgres, bounded, connect};
 use crate::service::CheckResult;
 use crate::wait::{self, INTERVAL};
 
 /// The number of simultaneous connections: more than the pool has for one database.
-const CROWD: usize = 40;
+const CONNECTIONS: usize = 40;
 
 /// The statement of each connection. It takes longer than the time limit of the other application.
 const BUSY: &str = "SELECT pg_sleep(15)";
 
 /// The delay before the other application connects. All connections are busy then.
-const CROWDED: Duration = Duration::from_secs(3);
+const DELAY: Duration = Duration::from_secs(3);
 
 /// The time limit for the other application, on a machine that has just opened forty connections.
 const SERVED: Duration = Duration::from_secs(10);
 
 impl Postgres {
     /// Returns `None` unless there are two applications with their own databases.
-    pub async fn crowd(&self) -> Option<CheckResult> {
+    pub async fn check_pool_fairness(&self) -> Option<CheckResult> {
         let (given, member) = self.to_pool()?;
         // The other application has a database whose name does not begin with this one, because names of read-only connections
         // do.
         let is_other = |other: &&Config| {
             let name = other.get_dbname().unwrap_or_default();
-            leads_to(other, member) && !name.starts_with(&self.entry.database)
+            connects_to(other, member) && !name.starts_with(&self.entry.database)
         };
         let other = self.others.iter().find(is_other)?;
         let (crowd, other) = [&given, other]
             .map(|config| toward(config, member.address))
             .into();
         let title = format!(
-            "{}: with {CROWD} busy connections to {}, {} still answers through {}",
+            "{}: with {CONNECTIONS} busy connections to {}, {} still answers through {}",
             self.entry.component,
             crowd.get_dbname().unwrap_or_default(),
             other.get_dbname().unwrap_or_default(),
             member.service
         );
-        let busy = join_all((0..CROWD).map(async |_| {
+        let busy = join_all((0..CONNECTIONS).map(async |_| {
             let client = connect(&crowd, &self.trust).await?;
             bounded(client.batch_execute(BUSY)).await
         }));
         let served = async {
-            tokio::time::sleep(CROWDED).await;
+            tokio::time::sleep(DELAY).await;
             let what = "the other application gets an answer";
             wait::until(what, SERVED, INTERVAL, async || {
                 let client = connect(&other, &self.trust).await?;

@@ -11,14 +11,14 @@ use crate::contract::{self, AddressedMember, LocalAddress};
 
 impl Postgres {
     /// How applications reach the primary: each member that they connect to, with the connection settings.
-    pub(super) fn ways(&self) -> Vec<(&AddressedMember, Config)> {
+    pub(super) fn connections(&self) -> Vec<(&AddressedMember, Config)> {
         let pooled = self.pooled();
         if !pooled.is_empty() {
             return pooled;
         }
         let write = self.entry.write.iter();
-        let ways = write.map(|member| (member, self.config(member.address)));
-        ways.collect()
+        let connections = write.map(|member| (member, self.config(member.address)));
+        connections.collect()
     }
 
     /// Every member of the pool, with the settings from an application's connection string.
@@ -27,14 +27,14 @@ impl Postgres {
             return Vec::new();
         };
         let pool = self.pool.iter();
-        let ways = pool.map(|member| (member, toward(&given, member.address)));
-        ways.collect()
+        let connections = pool.map(|member| (member, toward(&given, member.address)));
+        connections.collect()
     }
 
     /// An application's connection string that leads to the pool, with its member. If only the applications of other databases use
     /// the pool, it is one of theirs with the test's database and role.
     pub(super) fn to_pool(&self) -> Option<(Config, &AddressedMember)> {
-        if let Some((given, member)) = self.given_to(&self.pool) {
+        if let Some((given, member)) = self.dsn_for(&self.pool) {
             return Some((given.clone(), member));
         }
         let (other, member) = first_to(&self.others, &self.pool)?;
@@ -47,11 +47,11 @@ impl Postgres {
     }
 
     /// The first connection string of an application that leads to one of `members`, with this member.
-    pub(super) fn given_to<'a>(
+    pub(super) fn dsn_for<'a>(
         &'a self,
         members: &'a [AddressedMember],
     ) -> Option<(&'a Config, &'a AddressedMember)> {
-        first_to(&self.given, members)
+        first_to(&self.dsns, members)
     }
 
     /// The settings for the application's role, without a connection string.
@@ -78,7 +78,7 @@ fn first_to<'a>(
     members: &'a [AddressedMember],
 ) -> Option<(&'a Config, &'a AddressedMember)> {
     all.iter().find_map(|given| {
-        let member = members.iter().find(|member| leads_to(given, member));
+        let member = members.iter().find(|member| connects_to(given, member));
         Some((given, member?))
     })
 }
@@ -97,10 +97,10 @@ pub(super) fn named(member: &AddressedMember) -> String {
 }
 
 /// Whether a connection string leads to the member, by its name or by its address.
-pub(super) fn leads_to(given: &Config, member: &AddressedMember) -> bool {
+pub(super) fn connects_to(config: &Config, member: &AddressedMember) -> bool {
     let address = member.address.socket();
-    let at_port = given.get_ports() == [address.port()];
-    given.get_hosts().iter().any(|host| match host {
+    let at_port = config.get_ports() == [address.port()];
+    config.get_hosts().iter().any(|host| match host {
         Host::Tcp(name) => {
             *name == member.service || (at_port && *name == address.ip().to_string())
         }
@@ -109,22 +109,24 @@ pub(super) fn leads_to(given: &Config, member: &AddressedMember) -> bool {
 }
 
 /// The settings of a connection string, with the address at which this machine reaches the member.
-pub(super) fn toward(given: &Config, address: LocalAddress) -> Config {
-    toward_host(given, &address.socket().ip().to_string(), address)
+pub(super) fn toward(config: &Config, address: LocalAddress) -> Config {
+    toward_host(config, &address.socket().ip().to_string(), address)
 }
 
-fn toward_host(given: &Config, host: &str, address: LocalAddress) -> Config {
+fn toward_host(base_config: &Config, host: &str, address: LocalAddress) -> Config {
     let mut config = Config::new();
     config
         .host(host)
         .port(address.socket().port())
-        .ssl_mode(given.get_ssl_mode())
+        .ssl_mode(base_config.get_ssl_mode())
         .connect_timeout(CONNECT)
         .application_name("lurus-e2e");
-    given.get_user().map(|user| config.user(user));
-    let password = given.get_password();
+    base_config.get_user().map(|user| config.user(user));
+    let password = base_config.get_password();
     password.map(|password| config.password(password));
-    given.get_dbname().map(|database| config.dbname(database));
+    base_config
+        .get_dbname()
+        .map(|database| config.dbname(database));
     config
 }
 
@@ -146,7 +148,7 @@ mod tests {
             ("10.0.1.5:5000", false),
             ("haproxy-1:6432", false),
         ] {
-            assert_eq!(leads_to(&given(host), &pool), leads, "{host}");
+            assert_eq!(connects_to(&given(host), &pool), leads, "{host}");
         }
         let led = toward(&given("pool-1:6432"), pool.address);
         assert_eq!(led.get_hosts(), [Host::Tcp("10.0.1.5".to_owned())]);

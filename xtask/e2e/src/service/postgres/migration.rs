@@ -7,7 +7,7 @@ use anyhow::{Result, ensure};
 use tokio_postgres::Config;
 
 use super::{TABLE, bounded, connect, in_recovery, show};
-use crate::tls::Trust;
+use crate::tls::ClusterCa;
 
 /// The lock that keeps migrations from running at the same time.
 const LOCK: &str = "SELECT pg_advisory_lock(20061)";
@@ -20,7 +20,7 @@ const TIMEOUT: &str = "19s";
 
 /// Takes a lock, sets a timeout, prepares a statement, creates the table, and checks that all of this still applies. In between,
 /// another session opens and closes a connection; a transaction pool would give it the migration's connection.
-pub(super) async fn migrate(config: &Config, trust: &Trust) -> Result<()> {
+pub(super) async fn migrate(config: &Config, trust: &ClusterCa) -> Result<()> {
     let client = connect(config, trust).await?;
     ensure!(
         !in_recovery(&client).await?,
@@ -34,9 +34,9 @@ pub(super) async fn migrate(config: &Config, trust: &Trust) -> Result<()> {
     bounded(client.batch_execute("PREPARE made AS SELECT 'made'::text")).await?;
     let other = connect(config, trust).await?;
     bounded(other.batch_execute("SELECT 1")).await?;
-    let theirs = show(&other, session).await?;
+    let other_value = show(&other, session).await?;
     ensure!(
-        theirs != begun,
+        other_value != begun,
         "two clients got the same session on the server, so they share its locks and settings"
     );
     bounded(client.batch_execute(TABLE)).await?;

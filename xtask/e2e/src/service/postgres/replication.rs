@@ -42,7 +42,7 @@ pub(super) fn follower(cluster: &Cluster) -> Option<&str> {
 
 /// Checks that one of `names` is the leader, all others stream from it, and, if `synchronous`, one of them is a synchronous
 /// standby.
-pub(super) fn whole(cluster: &Cluster, names: &[&str], synchronous: bool) -> Result<()> {
+pub(super) fn check_healthy(cluster: &Cluster, names: &[&str], synchronous: bool) -> Result<()> {
     let leader = leader(cluster)?;
     for name in names {
         let member = cluster.members.iter().find(|member| member.name == *name);
@@ -91,7 +91,7 @@ mod tests {
 
     #[test]
     fn each_shortfall_is_named() {
-        whole(&read(ANSWER), &NAMES, true).unwrap();
+        check_healthy(&read(ANSWER), &NAMES, true).unwrap();
         for (from, to, shortfall) in [
             (
                 r#""replica", "state": "streaming""#,
@@ -104,10 +104,10 @@ mod tests {
             ("pg-3", "pg-4", "pg-3 is not in the cluster"),
         ] {
             let cluster = read(&ANSWER.replace(from, to));
-            let why = whole(&cluster, &NAMES, true).unwrap_err();
+            let why = check_healthy(&cluster, &NAMES, true).unwrap_err();
             assert_eq!(why.to_string(), shortfall);
         }
         let asynchronous = read(&ANSWER.replace("sync_standby", "replica"));
-        whole(&asynchronous, &NAMES, false).unwrap();
+        check_healthy(&asynchronous, &NAMES, false).unwrap();
     }
 }

@@ -25,7 +25,7 @@ pub(super) const SLOTS: u16 = 16384;
 
 /// Checks that a node reports a complete cluster of `members` nodes and has joined it, by its answers to `CLUSTER INFO`,
 /// `CLUSTER NODES` and `INFO replication`.
-pub(super) fn whole(
+pub(super) fn check_healthy(
     [info, nodes, replication]: [&str; 3],
     members: usize,
     replicas: u32,
@@ -86,8 +86,8 @@ pub(super) fn parse_nodes(text: &str) -> Result<Vec<Node>> {
 
 /// Reads `<id> <ip:port@bus[,hostname]> <flags> <master> <ping> <pong> <epoch> <link> <slot>…`.
 fn parse_node(line: &str) -> Result<Node> {
-    let words: Vec<&str> = line.split(' ').collect();
-    let [id, address, flags, follows, _, _, _, link, slots @ ..] = words.as_slice() else {
+    let fields: Vec<&str> = line.split(' ').collect();
+    let [id, address, flags, follows, _, _, _, link, slots @ ..] = fields.as_slice() else {
         bail!("CLUSTER NODES has an unknown line: {line}");
     };
     let (address, _) = address.split_once('@').unwrap_or((address, ""));
@@ -146,8 +146,8 @@ mod tests {
 
     #[test]
     fn a_whole_cluster_is_whole_from_master_and_replica() {
-        whole([INFO, NODES, MASTER], 4, 1).unwrap();
-        whole([INFO, NODES, REPLICA], 4, 1).unwrap();
+        check_healthy([INFO, NODES, MASTER], 4, 1).unwrap();
+        check_healthy([INFO, NODES, REPLICA], 4, 1).unwrap();
     }
 
     #[test]
@@ -165,13 +165,13 @@ mod tests {
             let mut answers = [INFO, NODES, MASTER].map(str::to_owned);
             answers[answer] = answers[answer].replace(from, to);
             let [info, nodes, replication] = &answers;
-            let why = whole([info, nodes, replication], 4, 1).unwrap_err();
+            let why = check_healthy([info, nodes, replication], 4, 1).unwrap_err();
             assert_eq!(why.to_string(), shortfall);
         }
-        let few = whole([INFO, NODES, MASTER], 5, 1).unwrap_err();
+        let few = check_healthy([INFO, NODES, MASTER], 5, 1).unwrap_err();
         assert_eq!(few.to_string(), "4 of 5 nodes are known");
         let cut_off = REPLICA.replace("up", "down");
-        let cut_off = whole([INFO, NODES, &cut_off], 4, 1).unwrap_err();
+        let cut_off = check_healthy([INFO, NODES, &cut_off], 4, 1).unwrap_err();
         assert_eq!(cut_off.to_string(), "the link to its master is down");
     }
 }

@@ -6,7 +6,7 @@ use lurus_spec::plan::Cost;
 use lurus_spec::targets::compose::is_compose_file;
 
 use super::super::firewall;
-use crate::changes::effect::{ProjectFiles, builds_something_else};
+use crate::changes::effect::{ProjectFiles, changes_image};
 use crate::changes::key_costs::costs;
 use crate::migrations::is_in_home_folder;
 use crate::repo::sync::FileDiff;
@@ -14,14 +14,14 @@ use crate::repo::sync::FileDiff;
 /// The folder with the files of the host's system.
 const SYSTEM: &str = "system/";
 /// The packet filter.
-const FILTER: &str = "system/etc/nftables.conf";
+const FIREWALL: &str = "system/etc/nftables.conf";
 
 #[derive(Default)]
 pub(super) struct Host<'c> {
     /// The old and the new compose project.
     pub(super) project: Option<&'c (ProjectFiles, ProjectFiles)>,
     /// Whether new members take the place of others, whose ports they may use: neither can run beside the other.
-    pub(super) exchanges: bool,
+    pub(super) replaces_members: bool,
     /// The changed files, by their paths in the folder of the host.
     pub(super) files: BTreeMap<&'c str, &'c FileDiff>,
     /// Members that are recreated in any case.
@@ -33,7 +33,8 @@ pub(super) struct Host<'c> {
 impl<'c> Host<'c> {
     pub(super) fn set_project(&mut self, project: &'c (ProjectFiles, ProjectFiles)) {
         let (before, after) = project;
-        self.exchanges = !before.without(after).is_empty() && !after.without(before).is_empty();
+        self.replaces_members =
+            !before.without(after).is_empty() && !after.without(before).is_empty();
         self.project = Some(project);
     }
 
@@ -80,7 +81,7 @@ impl<'c> Host<'c> {
             project.is_some_and(|(_, after)| after.builds_from(member, path))
         };
         let mut files = self.files.iter();
-        files.any(|(path, diff)| is_built_from(path) && builds_something_else(diff))
+        files.any(|(path, diff)| is_built_from(path) && changes_image(diff))
     }
 
     /// What a running member needs to notice its changed files.
@@ -101,7 +102,7 @@ impl<'c> Host<'c> {
     }
 
     /// Whether the host has had members, whose files move from a home folder to beside this folder of state.
-    pub(super) fn leaves_home(&self, state: &str) -> bool {
+    pub(super) fn migrates_from_home(&self, state: &str) -> bool {
         let is_new = |diff: &&FileDiff| diff.before.is_none();
         let script = self
             .files
@@ -115,29 +116,29 @@ impl<'c> Host<'c> {
         self.files.keys().any(|path| path.starts_with(SYSTEM))
     }
 
-    pub(super) fn has_more_than_filter(&self) -> bool {
+    pub(super) fn has_more_than_firewall(&self) -> bool {
         let mut files = self.files.keys();
-        files.any(|path| path.starts_with(SYSTEM) && *path != FILTER)
+        files.any(|path| path.starts_with(SYSTEM) && *path != FIREWALL)
     }
 
     /// The old and the new packet filter, if it changes.
-    pub(super) fn filters(&self) -> Option<(&'c str, &'c str)> {
-        let diff = *self.files.get(FILTER)?;
+    pub(super) fn firewalls(&self) -> Option<(&'c str, &'c str)> {
+        let diff = *self.files.get(FIREWALL)?;
         diff.before.as_deref().zip(diff.after.as_deref())
     }
 
     /// Whether the new packet filter shuts out callers that the old one lets in.
-    pub(super) fn shuts_out(&self) -> bool {
+    pub(super) fn narrows_firewall(&self) -> bool {
         let chains = |filter: &str| filter.matches("\n    chain ").count();
-        self.filters().is_some_and(|(before, after)| {
+        self.firewalls().is_some_and(|(before, after)| {
             // New rules can be added only to chains that the host has.
             chains(before) >= chains(after) && firewall::refuses(after, before)
         })
     }
 
     /// Whether the new packet filter lets in callers that the old one shuts out.
-    pub(super) fn lets_in(&self) -> bool {
-        let filters = self.filters();
+    pub(super) fn widens_firewall(&self) -> bool {
+        let filters = self.firewalls();
         filters.is_some_and(|(before, after)| firewall::refuses(before, after))
     }
 }

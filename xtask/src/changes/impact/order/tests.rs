@@ -11,7 +11,7 @@ use super::orders;
 use crate::changes::compose_files;
 use crate::changes::danger::endangered;
 use crate::repo::description::Description;
-use crate::repo::sync::{Before, Scope};
+use crate::repo::sync::{Baseline, Scope};
 
 /// The order for a cluster whose files on hosts had other texts, and which had one more host. `older` gets the path of a file below
 /// their folder, and its text.
@@ -28,7 +28,7 @@ static ON_HOSTS: LazyLock<BTreeMap<String, Description>> = LazyLock::new(|| {
         let description = Description {
             compiled: vec![lurus_spec::compile(&cluster).unwrap()],
             named: [].into(),
-            scope: Scope::Whole,
+            scope: Scope::All,
         };
         (name, description)
     };
@@ -52,8 +52,8 @@ fn order_after(
         };
         (path.clone(), text.into_bytes(), file.executable)
     });
-    let gone = TreePath::new(&format!("{place}gone/system/etc/nftables.conf")).unwrap();
-    let before = Before::committed(files.chain([(gone, Vec::new(), false)]));
+    let removed = TreePath::new(&format!("{place}gone/system/etc/nftables.conf")).unwrap();
+    let before = Baseline::committed(files.chain([(removed, Vec::new(), false)]));
     let comparison = before.compared(&tree, &description.scope).unwrap();
     let compose = compose_files(description, &tree, &comparison);
     orders(description, &compose, &comparison)
@@ -161,7 +161,7 @@ fn a_change_of_encryption_is_left_to_a_rollout() {
         Description {
             compiled: vec![lurus_spec::compile(&clusters.remove(0).encryption(state)).unwrap()],
             named: [].into(),
-            scope: Scope::Whole,
+            scope: Scope::All,
         }
     };
     let (before, after) = (
@@ -177,7 +177,7 @@ fn a_change_of_encryption_is_left_to_a_rollout() {
         )
     });
     let tree = after.tree();
-    let comparison = Before::committed(files)
+    let comparison = Baseline::committed(files)
         .compared(&tree, &after.scope)
         .unwrap();
     assert!(endangered(&after, &tree, &comparison, &[]).is_empty());

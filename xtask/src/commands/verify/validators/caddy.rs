@@ -1,17 +1,17 @@
 //! Caddy reads its file and prepares everything in it, but does not serve.
 
-use super::{PLAIN, words};
-use crate::commands::verify::case::{Checks, Program, Subject};
+use super::{DEFAULTS, to_strings};
+use crate::commands::verify::case::{Checks, Subject, Validator};
 
-pub(super) const PROGRAM: Program = Program {
-    judge: "caddy validate",
+pub(super) const PROGRAM: Validator = Validator {
+    label: "caddy validate",
     programs: &["caddy"],
-    get: "caddy",
+    install_hint: "caddy",
     checks: Checks::Services(|service| service.mounted("Caddyfile").map(Subject::File)),
-    asks: |setting| {
-        words(&["caddy", "validate", "--adapter", "caddyfile", "--config"])
+    check_command: |setting| {
+        to_strings(&["caddy", "validate", "--adapter", "caddyfile", "--config"])
             .chain([setting.config.clone()])
             .collect()
     },
-    ..PLAIN
+    ..DEFAULTS
 };

@@ -3,23 +3,23 @@
 //! to.
 
 use super::etcd::free_ports;
-use super::{PLAIN, words};
-use crate::commands::verify::case::{Checks, Program, Subject};
+use super::{DEFAULTS, to_strings};
+use crate::commands::verify::case::{Checks, Subject, Validator};
 
-pub(super) const PROGRAM: Program = Program {
-    judge: "clickhouse-server",
+pub(super) const PROGRAM: Validator = Validator {
+    label: "clickhouse-server",
     programs: &["clickhouse-server", "sh", "sed"],
-    get: "clickhouse-server",
+    install_hint: "clickhouse-server",
     checks: Checks::Services(|service| service.mounted("config.xml").map(Subject::File)),
-    asks: |setting| {
+    check_command: |setting| {
         let ports = free_ports(5);
-        words(&["sh", "-c", LOAD, "sh", &setting.config])
-            .chain(words(&[setting.scratch.as_str()]))
+        to_strings(&["sh", "-c", LOAD, "sh", &setting.config])
+            .chain(to_strings(&[setting.scratch.as_str()]))
             .chain(ports.iter().map(u16::to_string))
             .collect()
     },
     until: Some("Ready for connections"),
-    ..PLAIN
+    ..DEFAULTS
 };
 
 /// Arguments: the file, a directory and five ports. The digests of the users' passwords are made up.

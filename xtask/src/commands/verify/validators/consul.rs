@@ -1,15 +1,15 @@
 //! Consul validates its settings together with the services that the agent registers, which are in a folder next to them.
 
-use super::{PLAIN, words};
-use crate::commands::verify::case::{Checks, Program, Subject};
+use super::{DEFAULTS, to_strings};
+use crate::commands::verify::case::{Checks, Subject, Validator};
 
-pub(super) const PROGRAM: Program = Program {
-    judge: "consul validate",
+pub(super) const PROGRAM: Validator = Validator {
+    label: "consul validate",
     programs: &["consul", "sh"],
-    get: "consul",
+    install_hint: "consul",
     checks: Checks::Services(|service| service.mounted("agent.json").map(Subject::File)),
-    asks: |setting| words(&["sh", "-c", VALIDATE, "sh", &setting.config]).collect(),
-    ..PLAIN
+    check_command: |setting| to_strings(&["sh", "-c", VALIDATE, "sh", &setting.config]).collect(),
+    ..DEFAULTS
 };
 
 /// Argument: the settings file, in the container or on disk.

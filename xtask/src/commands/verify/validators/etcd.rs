@@ -6,35 +6,35 @@ use std::net::{Ipv4Addr, TcpListener};
 
 use serde_json::Value;
 
-use super::PLAIN;
-use crate::commands::verify::case::{Checks, End, Program, Source, Subject};
+use super::DEFAULTS;
+use crate::commands::verify::case::{Checks, Source, Subject, Termination, Validator};
 
-pub(super) const PROGRAM: Program = Program {
-    judge: "etcd",
+pub(super) const PROGRAM: Validator = Validator {
+    label: "etcd",
     programs: &["etcd"],
-    get: "etcd",
+    install_hint: "etcd",
     checks: Checks::Services(|service| {
         (service.program() == Some("etcd")).then_some(Subject::Command)
     }),
-    asks: |setting| {
+    check_command: |setting| {
         let command = setting.case.service.map(|service| &service.command[..]);
-        words(command.unwrap_or_default(), setting.scratch.as_str())
+        command_args(command.unwrap_or_default(), setting.scratch.as_str())
     },
     until: Some("now serving peer/client/metrics"),
     reads,
-    ..PLAIN
+    ..DEFAULTS
 };
 
 /// The words of the command, with its data directory in `scratch`, and each address on its own port of the loopback
 /// interface.
-fn words(command: &[String], scratch: &str) -> Vec<String> {
+fn command_args(command: &[String], scratch: &str) -> Vec<String> {
     let authorities: BTreeSet<&str> = command.iter().flat_map(|word| authorities(word)).collect();
     let free = free_ports(authorities.len());
     let ports: BTreeMap<&str, u16> = authorities.into_iter().zip(free).collect();
-    let mut words = Vec::new();
+    let mut args = Vec::new();
     let mut is_directory = false;
     for word in command {
-        words.push(if is_directory {
+        args.push(if is_directory {
             format!("{scratch}/etcd")
         } else if word.starts_with("--data-dir=") {
             format!("--data-dir={scratch}/etcd")
@@ -43,7 +43,7 @@ fn words(command: &[String], scratch: &str) -> Vec<String> {
         });
         is_directory = word == "--data-dir";
     }
-    words
+    args
 }
 
 /// The `host:port` of each URL in a text.
@@ -78,11 +78,11 @@ pub(super) fn free_ports(number: usize) -> Vec<u16> {
         .collect()
 }
 
-fn reads(_: &Source, end: &End) -> Result<(), String> {
+fn reads(_: &Source, end: &Termination) -> Result<(), String> {
     match end {
-        End::Said => Ok(()),
-        End::Exited(status, said) => {
-            let complaints: Vec<_> = said.lines().filter_map(complaint).collect();
+        Termination::Printed => Ok(()),
+        Termination::Exited(status, output) => {
+            let complaints: Vec<_> = output.lines().filter_map(complaint).collect();
             Err(if complaints.is_empty() {
                 format!("exited before it served: {status}")
             } else {
@@ -117,14 +117,14 @@ mod tests {
             "--initial-cluster=a=http://a:2380,b=http://b:2380",
         ]
         .map(str::to_owned);
-        let words = words(&command, "/tmp");
-        assert_eq!(words[2], "/tmp/etcd");
-        let (_, own) = words[4].split_once('=').unwrap();
-        let (first, second) = words[5].split_once(',').unwrap();
+        let args = command_args(&command, "/tmp");
+        assert_eq!(args[2], "/tmp/etcd");
+        let (_, own) = args[4].split_once('=').unwrap();
+        let (first, second) = args[5].split_once(',').unwrap();
         assert_eq!(first, format!("--initial-cluster=a={own}"));
         assert!(second.starts_with("b=http://127.0.0.1:"), "{second}");
         assert_ne!(second, format!("b={own}"));
-        assert!(!words[3].contains("0.0.0.0"), "{}", words[3]);
+        assert!(!args[3].contains("0.0.0.0"), "{}", args[3]);
     }
 
     #[test]

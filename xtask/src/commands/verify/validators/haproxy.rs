@@ -1,32 +1,32 @@
 //! HAProxy checks its file. A warning counts as a failure.
 
-use super::{PLAIN, succeeded, unless, words};
-use crate::commands::verify::case::{Checks, End, Program, Subject};
+use super::{DEFAULTS, succeeded, to_strings, unless};
+use crate::commands::verify::case::{Checks, Subject, Termination, Validator};
 
-pub(super) const PROGRAM: Program = Program {
-    judge: "haproxy -c",
+pub(super) const PROGRAM: Validator = Validator {
+    label: "haproxy -c",
     programs: &["haproxy"],
-    get: "haproxy",
+    install_hint: "haproxy",
     checks: Checks::Services(|service| {
         let config = service.flag(&["-f"])?;
         (service.program() == Some("haproxy")).then(|| Subject::File(config.to_owned()))
     }),
-    asks: |setting| words(&["haproxy", "-c", "-f", &setting.config]).collect(),
+    check_command: |setting| to_strings(&["haproxy", "-c", "-f", &setting.config]).collect(),
     reads: |_, end| reads(end),
-    ..PLAIN
+    ..DEFAULTS
 };
 
-fn reads(end: &End) -> Result<(), String> {
+fn reads(end: &Termination) -> Result<(), String> {
     succeeded(end)?;
-    let End::Exited(_, said) = end else {
+    let Termination::Exited(_, output) = end else {
         return Ok(());
     };
-    let warnings = said.lines().filter(|line| line.contains("[WARNING]"));
-    unless(warnings.filter(|line| !is_of_the_place(line)))
+    let warnings = output.lines().filter(|line| line.contains("[WARNING]"));
+    unless(warnings.filter(|line| !is_about_sandbox(line)))
 }
 
 /// Whether a line is about the test environment: without a network, HAProxy cannot reach a name server.
-fn is_of_the_place(line: &str) -> bool {
+fn is_about_sandbox(line: &str) -> bool {
     line.contains("can't connect socket for nameserver")
 }
 
@@ -38,7 +38,12 @@ mod tests {
 
     #[test]
     fn a_warning_is_a_refusal_unless_it_is_of_the_place() {
-        let read = |said: &str| reads(&End::Exited(ExitStatus::default(), said.to_owned()));
+        let read = |output: &str| {
+            reads(&Termination::Exited(
+                ExitStatus::default(),
+                output.to_owned(),
+            ))
+        };
         let place = "[WARNING]  (1) : config : resolvers 'dns': can't connect socket for nameserver '127.0.0.1'.";
         let file = "[WARNING]  (1) : config : missing timeouts for frontend 'f'.";
         assert_eq!(read("[NOTICE]   (1) : haproxy version is 2.8.10"), Ok(()));

@@ -3,40 +3,40 @@
 
 use std::os::unix::process::ExitStatusExt as _;
 
-use super::{PLAIN, words};
-use crate::commands::verify::case::{Checks, End, Program, Rights};
+use super::{DEFAULTS, to_strings};
+use crate::commands::verify::case::{Checks, Privileges, Termination, Validator};
 
-pub(super) const PACKET_FILTER: Program = Program {
-    judge: "nft -c",
+pub(super) const FIREWALL: Validator = Validator {
+    label: "nft -c",
     programs: &["nft"],
-    get: "nft on the PATH (package nftables)",
-    rights: Rights::Root,
+    install_hint: "nft on the PATH (package nftables)",
+    privileges: Privileges::Root,
     checks: Checks::Files(|file| file.file_name() == Some("nftables.conf")),
-    asks: |setting| words(&["nft", "-c", "-f", &setting.config]).collect(),
-    ..PLAIN
+    check_command: |setting| to_strings(&["nft", "-c", "-f", &setting.config]).collect(),
+    ..DEFAULTS
 };
 
-pub(super) const ADDRESS: Program = Program {
-    judge: "keepalived -t",
+pub(super) const ADDRESS: Validator = Validator {
+    label: "keepalived -t",
     programs: &["keepalived"],
-    get: "keepalived on the PATH (package keepalived)",
-    rights: Rights::Root,
+    install_hint: "keepalived on the PATH (package keepalived)",
+    privileges: Privileges::Root,
     checks: Checks::Files(|file| file.file_name() == Some("keepalived.conf")),
-    asks: |setting| words(&["keepalived", "-t", "-f", &setting.config]).collect(),
-    reads: |_, end| heard(end),
-    ..PLAIN
+    check_command: |setting| to_strings(&["keepalived", "-t", "-f", &setting.config]).collect(),
+    reads: |_, end| check_output(end),
+    ..DEFAULTS
 };
 
-pub(super) const UNIT: Program = Program {
-    judge: "systemd-analyze verify",
+pub(super) const UNIT: Validator = Validator {
+    label: "systemd-analyze verify",
     programs: &["systemd-analyze", "sh"],
-    get: "systemd-analyze 250 or later on the PATH (package systemd)",
+    install_hint: "systemd-analyze 250 or later on the PATH (package systemd)",
     checks: Checks::Files(|file| {
         let folder = file.parent();
         folder.is_some_and(|folder| folder.ends_with("etc/systemd/system"))
     }),
-    asks: |setting| words(&["sh", "-c", VERIFY, "sh", &setting.config]).collect(),
-    ..PLAIN
+    check_command: |setting| to_strings(&["sh", "-c", VERIFY, "sh", &setting.config]).collect(),
+    ..DEFAULTS
 };
 
 /// Argument: the unit. With the option, a setting that systemd would ignore is a failure, but only in this unit, not in those
@@ -50,13 +50,13 @@ const TERM: i32 = 15;
 const NO_INTERFACE: i32 = 5;
 
 /// Accepts the file if all messages are about the test environment. The exit status alone says little.
-fn heard(end: &End) -> Result<(), String> {
-    let End::Exited(status, said) = end else {
+fn check_output(end: &Termination) -> Result<(), String> {
+    let Termination::Exited(status, output) = end else {
         return Ok(());
     };
-    let complaints: Vec<&str> = said
+    let complaints: Vec<&str> = output
         .lines()
-        .filter(|line| !line.trim().is_empty() && !is_of_the_place(line))
+        .filter(|line| !line.trim().is_empty() && !is_about_sandbox(line))
         .collect();
     let tested =
         status.success() || status.signal() == Some(TERM) || status.code() == Some(NO_INTERFACE);
@@ -71,7 +71,7 @@ fn heard(end: &End) -> Result<(), String> {
 }
 
 /// Whether a line is about this machine, which has other network interfaces than the host.
-fn is_of_the_place(line: &str) -> bool {
+fn is_about_sandbox(line: &str) -> bool {
     (line.contains("WARNING - interface ") && line.ends_with("doesn't exist"))
         || line == "Non-existent interface specified in configuration"
 }
@@ -84,16 +84,20 @@ mod tests {
 
     #[test]
     fn a_file_is_judged_by_what_the_program_prints() {
-        let read =
-            |raw: i32, said: &str| heard(&End::Exited(ExitStatus::from_raw(raw), said.to_owned()));
+        let read = |raw: i32, output: &str| {
+            check_output(&Termination::Exited(
+                ExitStatus::from_raw(raw),
+                output.to_owned(),
+            ))
+        };
         let of_the_place = "(k.conf: Line 22) WARNING - interface eth0 for vrrp_instance vip doesn't exist\nNon-existent interface specified in configuration\n";
         let of_the_file = "(k.conf: Line 24) Unknown keyword 'prioriti'";
         assert_eq!(read(TERM, ""), Ok(()));
         assert_eq!(read(0, "\n"), Ok(()));
         assert_eq!(read(NO_INTERFACE << 8, of_the_place), Ok(()));
         for raw in [0, TERM, NO_INTERFACE << 8] {
-            let said = format!("{of_the_place}{of_the_file}\n");
-            assert_eq!(read(raw, &said), Err(of_the_file.to_owned()));
+            let output = format!("{of_the_place}{of_the_file}\n");
+            assert_eq!(read(raw, &output), Err(of_the_file.to_owned()));
         }
         // It crashed.
         assert!(read(11, "").is_err());

@@ -3,16 +3,16 @@
 
 use camino::Utf8Path;
 
-use super::{PLAIN, silent, words};
-use crate::commands::verify::case::{Checks, Program};
+use super::{DEFAULTS, expect_no_output, to_strings};
+use crate::commands::verify::case::{Checks, Validator};
 
 /// The release of the program: its schemas cover every release of Kubernetes up to its own number.
-const GET: &str = "pip install kubernetes-validate==1.37.0";
+const INSTALL_HINT: &str = "pip install kubernetes-validate==1.37.0";
 
-pub(super) const OBJECTS: Program = Program {
-    judge: "kubernetes-validate",
+pub(super) const OBJECTS: Validator = Validator {
+    label: "kubernetes-validate",
     programs: &["kubernetes-validate"],
-    get: GET,
+    install_hint: INSTALL_HINT,
     checks: Checks::Files(|file| {
         // It has no schemas for the kinds of Traefik and cert-manager.
         let others = [
@@ -20,43 +20,43 @@ pub(super) const OBJECTS: Program = Program {
             "k3s/middlewares.yaml",
             "bootstrap/issuers.yaml",
         ];
-        whole(file).is_some() && !others.iter().any(|other| file.ends_with(other))
+        kustomization_dir(file).is_some() && !others.iter().any(|other| file.ends_with(other))
     }),
-    asks: |setting| {
+    check_command: |setting| {
         let options = ["--strict", "--quiet", "--kubernetes-version"];
         let minor = minor(&setting.case.file);
-        words(&["kubernetes-validate"])
+        to_strings(&["kubernetes-validate"])
             .chain(options.map(str::to_owned))
             .chain([minor, setting.config.clone()])
             .collect()
     },
     // It only warns about a kind that it has no schema for.
-    reads: |_, end| silent(end),
-    ..PLAIN
+    reads: |_, end| expect_no_output(end),
+    ..DEFAULTS
 };
 
-pub(super) const KUSTOMIZATION: Program = Program {
-    judge: "kubectl kustomize",
+pub(super) const KUSTOMIZATION: Validator = Validator {
+    label: "kubectl kustomize",
     programs: &["kubectl"],
-    get: "kubectl (https://kubernetes.io/docs/tasks/tools/)",
+    install_hint: "kubectl (https://kubernetes.io/docs/tasks/tools/)",
     checks: Checks::Files(|file| file.file_name() == Some(KUSTOMIZATION_FILE)),
-    asks: |setting| {
+    check_command: |setting| {
         let folder = Utf8Path::new(&setting.config).parent();
         let folder = folder.map_or(".", Utf8Path::as_str);
         // Flux lets a kustomization name files above its folder.
         let is_for_flux = setting.case.file.as_str().contains("/k3s/flux/");
         let as_flux = is_for_flux.then(|| "--load-restrictor=LoadRestrictionsNone".to_owned());
-        words(&["kubectl", "kustomize", folder])
+        to_strings(&["kubectl", "kustomize", folder])
             .chain(as_flux)
             .collect()
     },
-    ..PLAIN
+    ..DEFAULTS
 };
 
 const KUSTOMIZATION_FILE: &str = "kustomization.yaml";
 
 /// The folder with the kustomization that includes a manifest: its own folder or the one above.
-fn whole(file: &Utf8Path) -> Option<&Utf8Path> {
+fn kustomization_dir(file: &Utf8Path) -> Option<&Utf8Path> {
     if file.extension() != Some("yaml") {
         return None;
     }
@@ -66,7 +66,7 @@ fn whole(file: &Utf8Path) -> Option<&Utf8Path> {
 
 /// The release of Kubernetes whose pod security rules apply to a namespace: `1.35`.
 fn minor(file: &Utf8Path) -> String {
-    let namespace = whole(file).map(|folder| folder.join("namespace.yaml"));
+    let namespace = kustomization_dir(file).map(|folder| folder.join("namespace.yaml"));
     let text = namespace.and_then(|file| fs_err::read_to_string(file).ok());
     let version = text.as_deref().and_then(held_to);
     version.unwrap_or("latest").to_owned()

@@ -1,12 +1,12 @@
 //! The NATS server checks its file, with the variables that the file refers to.
 
-use super::{PLAIN, words};
-use crate::commands::verify::case::{Checks, Program, Subject};
+use super::{DEFAULTS, to_strings};
+use crate::commands::verify::case::{Checks, Subject, Validator};
 
-pub(super) const PROGRAM: Program = Program {
-    judge: "nats-server -t",
+pub(super) const PROGRAM: Validator = Validator {
+    label: "nats-server -t",
     programs: &["nats-server"],
-    get: "nats-server",
+    install_hint: "nats-server",
     checks: Checks::Services(|service| {
         // The command may be a shell script that prepares the server's volume, so the file is also found by its name.
         let named = || service.flag(&["-c", "--config"]).map(str::to_owned);
@@ -16,6 +16,6 @@ pub(super) const PROGRAM: Program = Program {
             .or_else(|| service.mounted("nats.conf"))
             .map(Subject::File)
     }),
-    asks: |setting| words(&["nats-server", "-t", "-c", &setting.config]).collect(),
-    ..PLAIN
+    check_command: |setting| to_strings(&["nats-server", "-t", "-c", &setting.config]).collect(),
+    ..DEFAULTS
 };

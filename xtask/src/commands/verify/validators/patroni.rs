@@ -1,38 +1,40 @@
 //! Patroni validates its file. It also tries to reach every etcd member, which fails here, so its exit code says nothing:
 //! only its other messages count.
 
-use super::{PLAIN, unless, words};
-use crate::commands::verify::case::{Checks, End, Program, Source, Subject};
+use super::{DEFAULTS, to_strings, unless};
+use crate::commands::verify::case::{Checks, Source, Subject, Termination, Validator};
 
-pub(super) const PROGRAM: Program = Program {
-    judge: "patroni --validate-config",
+pub(super) const PROGRAM: Validator = Validator {
+    label: "patroni --validate-config",
     programs: &["patroni"],
-    get: "patroni",
+    install_hint: "patroni",
     checks: Checks::Services(|service| {
         // Scripts that prepare the member come before it.
         let mut words = service.command.iter();
         words.find(|word| *word == "patroni")?;
         words.next().map(|config| Subject::File(config.clone()))
     }),
-    asks: |setting| words(&["patroni", "--validate-config", &setting.config]).collect(),
+    check_command: |setting| {
+        to_strings(&["patroni", "--validate-config", &setting.config]).collect()
+    },
     reads,
-    ..PLAIN
+    ..DEFAULTS
 };
 
-fn reads(source: &Source, end: &End) -> Result<(), String> {
-    let End::Exited(status, said) = end else {
+fn reads(source: &Source, end: &Termination) -> Result<(), String> {
+    let Termination::Exited(status, output) = end else {
         return Ok(());
     };
     // The exit code is 1 even for a good file; other codes mean that the file was not checked.
     if !matches!(status.code(), Some(0 | 1)) {
-        return Err(format!("{status}\n{said}"));
+        return Err(format!("{status}\n{output}"));
     }
-    let left = said.lines().filter(|line| !line.trim().is_empty());
-    unless(left.filter(|line| !is_of_the_place(source, line)))
+    let left = output.lines().filter(|line| !line.trim().is_empty());
+    unless(left.filter(|line| !is_about_sandbox(source, line)))
 }
 
 /// Whether a line is about the test environment, and not about the file.
-fn is_of_the_place(source: &Source, line: &str) -> bool {
+fn is_about_sandbox(source: &Source, line: &str) -> bool {
     let invalid = line.contains(" didn't pass validation:");
     match source {
         _ if line.starts_with("WARNING:root:") => true,
@@ -54,9 +56,9 @@ mod tests {
 
     use super::*;
 
-    fn read(source: &Source, code: i32, said: &str) -> Result<(), String> {
+    fn read(source: &Source, code: i32, output: &str) -> Result<(), String> {
         let status = ExitStatus::from_raw(code << 8);
-        reads(source, &End::Exited(status, said.to_owned()))
+        reads(source, &Termination::Exited(status, output.to_owned()))
     }
 
     #[test]

@@ -1,39 +1,39 @@
 //! PgBouncer can only check a file by loading it: it is started with the file. If the file is good, PgBouncer exits only
 //! because its address does not exist here.
 
-use super::{PLAIN, unless, words};
-use crate::commands::verify::case::{Checks, End, Program, Subject};
+use super::{DEFAULTS, to_strings, unless};
+use crate::commands::verify::case::{Checks, Subject, Termination, Validator};
 
-pub(super) const PROGRAM: Program = Program {
-    judge: "pgbouncer",
+pub(super) const PROGRAM: Validator = Validator {
+    label: "pgbouncer",
     programs: &["pgbouncer"],
-    get: "pgbouncer",
+    install_hint: "pgbouncer",
     checks: Checks::Services(|service| service.mounted("pgbouncer.ini").map(Subject::File)),
-    asks: |setting| words(&["pgbouncer", &setting.config]).collect(),
+    check_command: |setting| to_strings(&["pgbouncer", &setting.config]).collect(),
     until: Some("process up"),
     reads: |_, end| reads(end),
-    ..PLAIN
+    ..DEFAULTS
 };
 
 /// The message that it prints after it has read the whole file.
 const LOADED: &str = "kernel file descriptor limit";
 
-fn reads(end: &End) -> Result<(), String> {
-    let End::Exited(_, said) = end else {
+fn reads(end: &Termination) -> Result<(), String> {
+    let Termination::Exited(_, output) = end else {
         return Ok(());
     };
-    let complaints = said.lines();
+    let complaints = output.lines();
     let complaints = complaints.filter(|line| line.contains(" ERROR ") || line.contains(" FATAL "));
-    unless(complaints.filter(|line| !is_of_the_place(line)))?;
-    match said.contains(LOADED) {
+    unless(complaints.filter(|line| !is_about_sandbox(line)))?;
+    match output.contains(LOADED) {
         true => Ok(()),
-        false => Err(said.trim().to_owned()),
+        false => Err(output.trim().to_owned()),
     }
 }
 
 /// Whether a line is about the test environment: the list of users is written when the container starts, and the address
 /// belongs to a host.
-fn is_of_the_place(line: &str) -> bool {
+fn is_about_sandbox(line: &str) -> bool {
     line.contains("could not open auth_file") || line.contains("failed to listen on any address")
 }
 
@@ -45,7 +45,12 @@ mod tests {
 
     #[test]
     fn a_complaint_is_a_refusal_unless_it_is_of_the_place() {
-        let read = |said: &str| reads(&End::Exited(ExitStatus::default(), said.to_owned()));
+        let read = |output: &str| {
+            reads(&Termination::Exited(
+                ExitStatus::default(),
+                output.to_owned(),
+            ))
+        };
         let place =
             "… [1] ERROR could not open auth_file /tmp/userlist.txt: No such file or directory
 … [1] LOG kernel file descriptor limit: 20000 (hard: 20000)

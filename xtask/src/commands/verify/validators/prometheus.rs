@@ -4,37 +4,37 @@
 use camino::absolute_utf8;
 use fs_err as fs;
 
-use super::{PLAIN, rule_tests, words};
-use crate::commands::verify::case::{Checks, Program, Subject};
+use super::{DEFAULTS, rule_tests, to_strings};
+use crate::commands::verify::case::{Checks, Subject, Validator};
 use crate::commands::verify::service::Service;
 
 /// The configuration, and the rule files that it names.
-pub(super) const CONFIGURATION: Program = Program {
-    judge: "promtool check config",
+pub(super) const CONFIGURATION: Validator = Validator {
+    label: "promtool check config",
     programs: &["promtool"],
-    get: "promtool, which comes with Prometheus",
-    checks: Checks::Services(|service| own(service, "/etc/prometheus/prometheus.yml")),
-    asks: |setting| {
+    install_hint: "promtool, which comes with Prometheus",
+    checks: Checks::Services(|service| subject_by_path(service, "/etc/prometheus/prometheus.yml")),
+    check_command: |setting| {
         // Outside the service's container, the rule files are not at the paths in the configuration.
         let inside = setting.case.inside.as_deref() == Some(setting.config.as_str());
         let depth: &[&str] = if inside { &[] } else { &["--syntax-only"] };
-        words(&["promtool", "check", "config"])
-            .chain(words(depth))
-            .chain(words(&[&setting.config]))
+        to_strings(&["promtool", "check", "config"])
+            .chain(to_strings(depth))
+            .chain(to_strings(&[&setting.config]))
             .collect()
     },
-    ..PLAIN
+    ..DEFAULTS
 };
 
 /// Every alert, with a series that fires it and one that does not.
-pub(super) const TESTS: Program = Program {
-    judge: "promtool test rules",
+pub(super) const TESTS: Validator = Validator {
+    label: "promtool test rules",
     programs: &["promtool"],
-    get: "promtool, which comes with Prometheus",
+    install_hint: "promtool, which comes with Prometheus",
     checks: Checks::Services(|service| service.mounted("promtool.tests.yml").map(Subject::File)),
-    asks: |setting| {
-        words(&["/bin/sh", "-c", include_str!("rule_tests.sh"), "sh"])
-            .chain(words(&[setting.scratch.as_str(), &setting.config]))
+    check_command: |setting| {
+        to_strings(&["/bin/sh", "-c", include_str!("rule_tests.sh"), "sh"])
+            .chain(to_strings(&[setting.scratch.as_str(), &setting.config]))
             .collect()
     },
     input: |setting| {
@@ -43,21 +43,23 @@ pub(super) const TESTS: Program = Program {
         let seen = absolute_utf8(&setting.config).ok()?;
         rule_tests::split(&read(file.file_name()?)?, read, seen.parent()?)
     },
-    ..PLAIN
+    ..DEFAULTS
 };
 
 /// Routes and receivers.
-pub(super) const ALERTMANAGER: Program = Program {
-    judge: "amtool check-config",
+pub(super) const ALERTMANAGER: Validator = Validator {
+    label: "amtool check-config",
     programs: &["amtool"],
-    get: "amtool, which comes with Alertmanager",
-    checks: Checks::Services(|service| own(service, "/etc/alertmanager/alertmanager.yml")),
-    asks: |setting| words(&["amtool", "check-config", &setting.config]).collect(),
-    ..PLAIN
+    install_hint: "amtool, which comes with Alertmanager",
+    checks: Checks::Services(|service| {
+        subject_by_path(service, "/etc/alertmanager/alertmanager.yml")
+    }),
+    check_command: |setting| to_strings(&["amtool", "check-config", &setting.config]).collect(),
+    ..DEFAULTS
 };
 
 /// A file by its path, because a rule file is named after its component and may have the same name.
-fn own(service: &Service, file: &str) -> Option<Subject> {
+fn subject_by_path(service: &Service, file: &str) -> Option<Subject> {
     let exists = service.on_disk(file).is_some_and(|file| file.is_file());
     exists.then(|| Subject::File(file.to_owned()))
 }

@@ -2,23 +2,27 @@
 //! exist here and its ports may be in use, so they are replaced.
 
 use super::etcd::free_ports;
-use super::{PLAIN, succeeded, words};
-use crate::commands::verify::case::{Checks, Program, Subject};
+use super::{DEFAULTS, succeeded, to_strings};
+use crate::commands::verify::case::{Checks, Subject, Validator};
 
-pub(super) const PROGRAM: Program = Program {
-    judge: "redis-server",
+pub(super) const PROGRAM: Validator = Validator {
+    label: "redis-server",
     programs: &["redis-server", "redis-cli", "sh"],
-    get: "redis-server and redis-cli",
+    install_hint: "redis-server and redis-cli",
     checks: Checks::Services(|service| service.mounted("redis.conf").map(Subject::File)),
-    asks: |setting| {
+    check_command: |setting| {
         let ports = free_ports(2);
         let ports: Vec<_> = ports.iter().map(u16::to_string).collect();
-        words(&["sh", "-c", LOAD, "sh", &setting.config])
-            .chain(words(&[&ports[0], &ports[1], setting.scratch.as_str()]))
+        to_strings(&["sh", "-c", LOAD, "sh", &setting.config])
+            .chain(to_strings(&[
+                &ports[0],
+                &ports[1],
+                setting.scratch.as_str(),
+            ]))
             .collect()
     },
     reads: |_, end| succeeded(end).map_err(|said| point(&said).to_owned()),
-    ..PLAIN
+    ..DEFAULTS
 };
 
 /// The error message in its log, without the lines before it.

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use lurus_spec::file_tree::File;
 use lurus_spec::plan::{Cost, Plan};
 
-use super::Place;
-use crate::observe::drift::{Finding, Kind, few, rollout};
+use super::DockerHost;
+use crate::observe::drift::{Finding, Kind, abbreviate, rollout};
 use crate::observe::facts::{COMPOSE, HostFacts};
 
 /// Whether a change of this file needs more than `docker compose up`.
@@ -17,21 +17,21 @@ pub(in crate::observe::drift) fn needs_loading(file: &File) -> bool {
 pub(super) fn findings(
     plan: &Plan,
     host: &str,
-    place: &Place<'_>,
+    place: &DockerHost<'_>,
     facts: &HostFacts,
 ) -> Vec<Finding> {
     let Some(applied) = &facts.applied else {
         return Vec::new();
     };
-    let finding = |kind, says| Finding {
+    let finding = |kind, message| Finding {
         subject: None,
         kind,
-        says,
-        types: rollout(plan),
+        message,
+        fix_commands: rollout(plan),
     };
     if applied.is_empty() {
-        let says = format!("{host} has no record of what its members have loaded");
-        return vec![finding(Kind::Unknown, says)];
+        let message = format!("{host} has no record of what its members have loaded");
+        return vec![finding(Kind::Unknown, message)];
     }
     // Files that the host does not have yet are reported as drift.
     let is_copied = |path: &str| facts.files.get(path) == place.folder.files.get(path);
@@ -49,7 +49,7 @@ pub(super) fn findings(
     let reloads = unloaded.iter().map(|(member, files)| {
         format!(
             "{member} on {host} was not told to load its new {}",
-            few(files)
+            abbreviate(files)
         )
     });
     let migrations = plan
@@ -62,5 +62,5 @@ pub(super) fn findings(
             )
         });
     let all = reloads.chain(migrations);
-    all.map(|says| finding(Kind::Differs, says)).collect()
+    all.map(|message| finding(Kind::Drifted, message)).collect()
 }

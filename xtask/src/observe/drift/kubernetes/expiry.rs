@@ -5,10 +5,10 @@
 use lurus_spec::plan::Plan;
 use lurus_spec::targets::k3s::K3s;
 
-use crate::observe::drift::{Ask, Finding, Kind};
+use crate::observe::drift::{Finding, Kind, RunQuery};
 
 /// A finding once a restart would renew them. Credentials without a certificate tell nothing.
-pub(crate) fn expiring(plan: &Plan, ask: &Ask<'_>) -> Option<Finding> {
+pub(crate) fn expiring(plan: &Plan, ask: &RunQuery<'_>) -> Option<Finding> {
     let line = format!(
         "kubectl config view --minify --raw -o 'jsonpath={{.users[0].user.client-certificate-data}}' | openssl base64 -d -A | {{ dates=$(openssl x509 -noout -enddate -checkend {}) || echo \"$dates\"; }}",
         K3s::RENEWS_WITHIN
@@ -17,9 +17,9 @@ pub(crate) fn expiring(plan: &Plan, ask: &Ask<'_>) -> Option<Finding> {
     let end = answer.lines().next()?.strip_prefix("notAfter=")?;
     Some(Finding {
         subject: None,
-        kind: Kind::Differs,
-        says: format!("the certificates of K3S expire on {end}"),
-        types: vec![format!("cargo xtask rollout {} --on k3s", plan.folder)],
+        kind: Kind::Drifted,
+        message: format!("the certificates of K3S expire on {end}"),
+        fix_commands: vec![format!("cargo xtask rollout {} --on k3s", plan.folder)],
     })
 }
 

@@ -49,7 +49,7 @@ fn compare(path: &str, before: Option<&Value>, after: Option<&Value>, found: &mu
         (None, _) => found.push(format!("{path} is missing")),
         (_, None) => found.push(format!("{path} is not described")),
         (Some(before), Some(after)) => {
-            found.push(match (shown(path, before), shown(path, after)) {
+            found.push(match (display(path, before), display(path, after)) {
                 (Some(before), Some(after)) => format!("{path} is {before} instead of {after}"),
                 _ => format!("{path} differs"),
             })
@@ -105,7 +105,7 @@ fn below(path: &str, key: &str) -> String {
     }
 }
 
-fn shown(path: &str, value: &Value) -> Option<String> {
+fn display(path: &str, value: &Value) -> Option<String> {
     let is_image = path.starts_with("spec.") && path.ends_with(".image");
     match value {
         Value::Bool(_) | Value::Number(_) => Some(value.to_string()),

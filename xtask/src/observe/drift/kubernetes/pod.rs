@@ -6,14 +6,14 @@ use serde_json::Value;
 
 /// Why a pod is not ready.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Shortfall {
-    pub(super) how: String,
-    pub(super) then: Then,
+pub(super) struct UnreadyReason {
+    pub(super) detail: String,
+    pub(super) then: NextStep,
 }
 
 /// What helps.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Then {
+pub(super) enum NextStep {
     /// It becomes ready by itself.
     Wait,
     /// Its program says what is wrong.
@@ -40,7 +40,7 @@ pub(super) fn runs(pod: &Value) -> bool {
 }
 
 /// Why a pod is not ready; `None` if it is.
-pub(super) fn shortfall(pod: &Value) -> Option<Shortfall> {
+pub(super) fn shortfall(pod: &Value) -> Option<UnreadyReason> {
     let (metadata, status) = (&pod["metadata"], &pod["status"]);
     let is_leaving = !metadata["deletionTimestamp"].is_null();
     if holds(pod, "Ready") && !is_leaving {
@@ -48,51 +48,51 @@ pub(super) fn shortfall(pod: &Value) -> Option<Shortfall> {
     }
     let container = &status["containerStatuses"][0];
     let state = &container["state"];
-    let (how, then) = if is_leaving {
+    let (detail, then) = if is_leaving {
         // `member.sh` keeps the pod of a member that it has stopped, so that no other takes its place.
         let marks = metadata["finalizers"].as_array().into_iter().flatten();
         let mut marks = marks.filter_map(Value::as_str);
         match marks.any(|mark| mark.ends_with("/stopped")) {
-            true => ("stopped".to_owned(), Then::Start),
-            false => ("is being deleted".to_owned(), Then::Describe),
+            true => ("stopped".to_owned(), NextStep::Start),
+            false => ("is being deleted".to_owned(), NextStep::Describe),
         }
     } else if let Some(reason) = state["waiting"]["reason"].as_str() {
         waits(reason, pod)
     } else if !state["terminated"].is_null() {
-        (ended(&state["terminated"]), Then::Logs)
+        (ended(&state["terminated"]), NextStep::Logs)
     } else if status["phase"] == "Failed" {
-        (reasoned("failed", status), Then::Describe)
+        (reasoned("failed", status), NextStep::Describe)
     } else if state["running"].is_null() {
         match found(pod, "PodScheduled").filter(|found| found["status"] == "False") {
-            Some(found) => (reasoned("pending", found), Then::Describe),
-            None => ("starting".to_owned(), Then::Describe),
+            Some(found) => (reasoned("pending", found), NextStep::Describe),
+            None => ("starting".to_owned(), NextStep::Describe),
         }
     } else if container["started"] == false {
-        ("starting".to_owned(), Then::Wait)
+        ("starting".to_owned(), NextStep::Wait)
     } else {
-        ("not ready".to_owned(), Then::Logs)
+        ("not ready".to_owned(), NextStep::Logs)
     };
-    Some(Shortfall { how, then })
+    Some(UnreadyReason { detail, then })
 }
 
 /// A container that waits for its program to run.
-fn waits(reason: &str, pod: &Value) -> (String, Then) {
+fn waits(reason: &str, pod: &Value) -> (String, NextStep) {
     let container = &pod["status"]["containerStatuses"][0];
     match reason {
         "CrashLoopBackOff" => {
             let last = ended(&container["lastState"]["terminated"]);
-            (format!("keeps crashing, {last}"), Then::Logs)
+            (format!("keeps crashing, {last}"), NextStep::Logs)
         }
         "ErrImagePull" | "ErrImageNeverPull" | "ImagePullBackOff" | "InvalidImageName" => {
             let image = pod["spec"]["containers"][0]["image"].as_str();
             let how = format!("cannot pull {}", image.unwrap_or_default());
-            (how, Then::Describe)
+            (how, NextStep::Describe)
         }
         // It may also wait for a volume that never comes.
-        "ContainerCreating" | "PodInitializing" => ("starting".to_owned(), Then::Describe),
+        "ContainerCreating" | "PodInitializing" => ("starting".to_owned(), NextStep::Describe),
         _ => (
             reasoned(reason, &container["state"]["waiting"]),
-            Then::Describe,
+            NextStep::Describe,
         ),
     }
 }
@@ -126,11 +126,11 @@ mod tests {
     }
 
     #[track_caller]
-    fn check(metadata: Value, status: Value, how: &str, then: Then) {
+    fn check(metadata: Value, status: Value, detail: &str, then: NextStep) {
         let spec = json!({"containers": [{"image": "store:7"}]});
         let pod = json!({"metadata": metadata, "spec": spec, "status": status});
-        let how = how.to_owned();
-        assert_eq!(shortfall(&pod), Some(Shortfall { how, then }));
+        let detail = detail.to_owned();
+        assert_eq!(shortfall(&pod), Some(UnreadyReason { detail, then }));
     }
 
     #[test]
@@ -151,34 +151,38 @@ mod tests {
         let full = "0/3 nodes are available: 3 Insufficient memory.";
         let unplaced = json!({"type": "PodScheduled", "status": "False", "message": full});
         for (status, how, then) in [
-            (waits("CrashLoopBackOff", back), again, Then::Logs),
+            (waits("CrashLoopBackOff", back), again, NextStep::Logs),
             (
                 waits("ImagePullBackOff", "Back-off pulling image"),
                 "cannot pull store:7",
-                Then::Describe,
+                NextStep::Describe,
             ),
             (
                 waits("CreateContainerConfigError", missing),
                 config,
-                Then::Describe,
+                NextStep::Describe,
             ),
-            (waits("ContainerCreating", ""), "starting", Then::Describe),
-            (running(false), "starting", Then::Wait),
-            (running(true), "not ready", Then::Logs),
+            (
+                waits("ContainerCreating", ""),
+                "starting",
+                NextStep::Describe,
+            ),
+            (running(false), "starting", NextStep::Wait),
+            (running(true), "not ready", NextStep::Logs),
             (
                 status(json!({"state": killed})),
                 "out of memory",
-                Then::Logs,
+                NextStep::Logs,
             ),
             (
                 json!({"phase": "Pending", "conditions": [unplaced]}),
                 "pending: 0/3 nodes are available: 3 Insufficient memory.",
-                Then::Describe,
+                NextStep::Describe,
             ),
             (
                 json!({"phase": "Failed", "reason": "Evicted"}),
                 "failed: Evicted",
-                Then::Describe,
+                NextStep::Describe,
             ),
         ] {
             check(json!({}), status, how, then);
@@ -195,10 +199,10 @@ mod tests {
             leaves.clone(),
             ready.clone(),
             "is being deleted",
-            Then::Describe,
+            NextStep::Describe,
         );
         let mut kept = leaves;
         kept["finalizers"] = json!(["lurus/stopped"]);
-        check(kept, ready, "stopped", Then::Start);
+        check(kept, ready, "stopped", NextStep::Start);
     }
 }

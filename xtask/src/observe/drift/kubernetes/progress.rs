@@ -4,7 +4,7 @@ use lurus_spec::targets::k3s::state::ordered_secrets;
 use serde_json::Value;
 
 use super::pod::holds;
-use super::{Ask, Cluster, Finding, Kind, title, typed};
+use super::{Cluster, Finding, Kind, RunQuery, title, typed};
 
 impl Cluster<'_> {
     /// The migrations for which new pods wait.
@@ -53,14 +53,14 @@ impl Cluster<'_> {
     pub(super) fn releases(&self, there: &[Value]) -> Vec<Finding> {
         let behind = there.iter().filter(|own| has_older_pods(own));
         let findings = behind.map(|own| {
-            let says = format!("{} still has pods of an earlier version", title(own));
-            not_ready(says, vec![typed("rollout status", own)])
+            let message = format!("{} still has pods of an earlier version", title(own));
+            not_ready(message, vec![typed("rollout status", own)])
         });
         findings.collect()
     }
 
     /// The certificates of `.acme(…)` that the edge lacks.
-    pub(super) fn certificates(&self, ask: &Ask<'_>) -> Vec<Finding> {
+    pub(super) fn certificates(&self, ask: &RunQuery<'_>) -> Vec<Finding> {
         let (secrets, apply) = ordered_secrets(self.plan);
         let kubectl = format!("kubectl -n {}", self.plan.identity().project());
         let findings = secrets.iter().filter_map(|name| {
@@ -93,11 +93,11 @@ pub(super) fn has_older_pods(controller: &Value) -> bool {
     }
 }
 
-fn not_ready(says: String, types: Vec<String>) -> Finding {
+fn not_ready(message: String, fix_commands: Vec<String>) -> Finding {
     Finding {
         subject: None,
         kind: Kind::NotReady,
-        says,
-        types,
+        message,
+        fix_commands,
     }
 }

@@ -13,7 +13,7 @@ use serde_json::Value;
 
 use super::field::differences;
 use super::pod::{holds, shortfall};
-use super::{AT_ONCE, Ask, Cluster, GROUP, Manifest};
+use super::{AT_ONCE, Cluster, GROUP, Manifest, RunQuery};
 use crate::system::outcome::Failure;
 use crate::system::remote;
 
@@ -21,7 +21,7 @@ use crate::system::remote;
 #[derive(Debug, Default)]
 pub(crate) struct Survey {
     /// The objects in its namespaces.
-    pub(crate) there: Vec<Value>,
+    pub(crate) live_objects: Vec<Value>,
     /// For each manifest, by its path in the folder of the target: the objects that would change, as they are and as they would be.
     pub(crate) changes: BTreeMap<String, Vec<[Value; 2]>>,
     /// The lines that give Kubernetes the Secrets that differ.
@@ -33,7 +33,7 @@ pub(crate) struct Survey {
     /// What Kubernetes would refuse, with what to type.
     pub(crate) refused: Vec<String>,
     /// The lines that delete what is not described any more.
-    pub(crate) left: Vec<String>,
+    pub(crate) prune_commands: Vec<String>,
     /// The services whose migration has been applied, and has not succeeded.
     pub(crate) migrating: Vec<String>,
 }
@@ -43,7 +43,7 @@ pub(crate) fn survey(
     generated: &Utf8Path,
     compiled: &Compiled,
     plan: &Plan,
-    ask: Option<&Ask<'_>>,
+    ask: Option<&RunQuery<'_>>,
 ) -> Result<Survey, Failure> {
     let cluster = Cluster::of(generated, compiled, plan)?;
     let there = ask.map(|ask| ask(&K3s::state(plan)).and_then(|answer| listed(&answer)));
@@ -62,7 +62,7 @@ pub(crate) fn survey(
             .filter(|answer| !matches!(answer, Err(why) if why.contains("(NotFound): namespaces")))
     };
     let mut survey = Survey::default();
-    let answers = remote::few(AT_ONCE, &cluster.manifests, |manifest| {
+    let answers = remote::map_limited(AT_ONCE, &cluster.manifests, |manifest| {
         compare(&manifest.line).unwrap_or_else(|| Ok(all_new(manifest)))
     });
     for (manifest, answer) in cluster.manifests.iter().zip(answers) {
@@ -73,35 +73,40 @@ pub(crate) fn survey(
             }
             Err(why) => {
                 let finding = cluster.refused(manifest, &why, &there);
-                let first = finding.types.first().map(|line| format!("; run `{line}`"));
+                let first = finding
+                    .fix_commands
+                    .first()
+                    .map(|line| format!("; run `{line}`"));
                 let first = first.unwrap_or_default();
-                survey.refused.push(format!("{}{first}", finding.says));
+                survey.refused.push(format!("{}{first}", finding.message));
             }
         }
     }
-    let answers = remote::few(AT_ONCE, &cluster.secrets, |given| compare(&given.compare));
-    for (given, answer) in cluster.secrets.iter().zip(answers) {
+    let answers = remote::map_limited(AT_ONCE, &cluster.secrets, |provided| {
+        compare(&provided.compare)
+    });
+    for (provided, answer) in cluster.secrets.iter().zip(answers) {
         match answer {
             Some(Ok(versions)) if versions.is_empty() => continue,
-            Some(Ok(versions)) if given.has_variables => {
+            Some(Ok(versions)) if provided.has_variables => {
                 survey.other_values = versions.iter().flat_map(other_values).collect();
             }
             // What `kubectl` says about a file that it cannot read may contain a value.
             Some(Err(_)) => survey.refused.push(format!(
                 "cannot compare the values in {} with Kubernetes",
-                given.file
+                provided.file
             )),
             Some(Ok(_)) | None => {}
         }
-        survey.secrets.push(given.give.clone());
+        survey.secrets.push(provided.apply_command.clone());
     }
     survey.broken = there.iter().filter_map(|pod| broken(plan, pod)).collect();
-    let left = cluster.left(&there).into_iter();
-    survey.left = left.flat_map(|finding| finding.types).collect();
-    survey.left.dedup();
+    let left = cluster.orphaned(&there).into_iter();
+    survey.prune_commands = left.flat_map(|finding| finding.fix_commands).collect();
+    survey.prune_commands.dedup();
     let migrating = cluster.unfinished_migrations(&there).into_iter();
     survey.migrating = migrating.map(|(service, _)| service.to_owned()).collect();
-    survey.there = there;
+    survey.live_objects = there;
     Ok(survey)
 }
 
@@ -112,8 +117,10 @@ impl Survey {
         kind: &'s str,
         group: &'s str,
     ) -> impl Iterator<Item = &'s Value> {
-        let there = self.there.iter();
-        there.filter(move |own| own["kind"] == kind && own["metadata"]["labels"][GROUP] == group)
+        let there = self.live_objects.iter();
+        there.filter(move |object| {
+            object["kind"] == kind && object["metadata"]["labels"][GROUP] == group
+        })
     }
 
     pub(crate) fn is_ready(pod: &Value) -> bool {
@@ -145,8 +152,8 @@ pub(super) fn other_values([before, after]: &[Value; 2]) -> Vec<String> {
 /// Says why a pod is not ready, unless it is only on its way, as after an interrupted rollout.
 fn broken(plan: &Plan, pod: &Value) -> Option<(String, String)> {
     let (member, short) = (K3s::member(plan, pod)?, shortfall(pod)?);
-    let is_coming = ["starting", "is being deleted"].contains(&short.how.as_str());
-    let how = format!("{}: {}", member.name, short.how);
+    let is_coming = ["starting", "is being deleted"].contains(&short.detail.as_str());
+    let how = format!("{}: {}", member.name, short.detail);
     // A member without a volume runs wherever the scheduler has put it.
     let host = pod["spec"]["nodeName"].as_str();
     (!is_coming).then(|| (host.unwrap_or(member.host.as_str()).to_owned(), how))

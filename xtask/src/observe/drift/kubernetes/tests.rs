@@ -46,7 +46,7 @@ fn cluster(plan: &Plan) -> Cluster<'_> {
 }
 
 /// The objects as Kubernetes lists them, and at the end the pod of the server.
-fn there(cluster: &Cluster<'_>) -> Vec<Value> {
+fn live_objects(cluster: &Cluster<'_>) -> Vec<Value> {
     let objects = cluster.objects().cloned().map(|mut object| {
         object["metadata"]["annotations"][APPLIED] = json!("{}");
         object["status"]["conditions"] = json!([{"type": "Complete", "status": "True"}]);
@@ -69,7 +69,7 @@ fn there(cluster: &Cluster<'_>) -> Vec<Value> {
 fn found(change: &dyn Fn(&mut Vec<Value>), answer: Result<&str, &str>) -> Vec<Finding> {
     let plan = plan();
     let cluster = cluster(&plan);
-    let mut there = there(&cluster);
+    let mut there = live_objects(&cluster);
     change(&mut there);
     let list = json!({"items": there}).to_string();
     let ask = |line: &str| {
@@ -90,19 +90,19 @@ fn one<'t>(there: &'t mut [Value], kind: &str) -> &'t mut Value {
 }
 
 #[track_caller]
-fn check(findings: &[Finding], kind: Kind, says: &str, types: &[&str]) {
+fn check(findings: &[Finding], kind: Kind, expected: &str, types: &[&str]) {
     let [finding] = findings else {
         panic!("{findings:?}");
     };
-    assert_eq!((finding.kind, finding.says.as_str()), (kind, says));
-    assert_eq!(finding.types, types);
+    assert_eq!((finding.kind, finding.message.as_str()), (kind, expected));
+    assert_eq!(finding.fix_commands, types);
 }
 
 #[test]
 fn a_cluster_as_described_has_no_findings_and_its_members_run() {
     let plan = plan();
     let cluster = cluster(&plan);
-    let list = json!({"items": there(&cluster)}).to_string();
+    let list = json!({"items": live_objects(&cluster)}).to_string();
     let ask = |line: &str| match line.contains(" get ") {
         true => Ok(list.clone()),
         false => Ok(String::new()),
@@ -115,8 +115,8 @@ fn a_cluster_as_described_has_no_findings_and_its_members_run() {
 
 #[test]
 fn members_that_are_not_ready_are_found() {
-    let check = |change: &dyn Fn(&mut Vec<Value>), says: &str, types: &[&str]| {
-        check(&found(change, Ok("")), Kind::NotReady, says, types);
+    let check = |change: &dyn Fn(&mut Vec<Value>), expected: &str, types: &[&str]| {
+        check(&found(change, Ok("")), Kind::NotReady, expected, types);
     };
     check(
         &|there| one(there, "Pod")["status"]["conditions"][0]["status"] = json!("False"),
@@ -149,7 +149,7 @@ fn a_schedule_that_failed_waits_or_is_paused_is_found() {
     let mut plan = plan();
     let mut groups = plan.workloads.iter_mut();
     let group = groups.find(|group| group.name.as_str() == GROUPS[1]);
-    let runs = plan::Runs::new("03:00".parse().unwrap(), None);
+    let runs = plan::TaskRuns::new("03:00".parse().unwrap(), None);
     group.unwrap().kind = plan::Kind::Scheduled(Box::new(runs));
     let cluster = cluster(&plan);
     let object = |kind: &str| json!({"kind": kind, "metadata": {"labels": {GROUP: GROUPS[1]}}});
@@ -178,7 +178,7 @@ fn a_schedule_that_failed_waits_or_is_paused_is_found() {
     paused["spec"]["suspend"] = json!(true);
     check(
         &cluster.schedules(&[paused]),
-        Kind::Differs,
+        Kind::Drifted,
         "nats-streams: the schedule is paused",
         &[&format!(
             "{space} patch cronjob nats-streams -p '{{\"spec\":{{\"suspend\":false}}}}'"
@@ -190,12 +190,12 @@ fn a_schedule_that_failed_waits_or_is_paused_is_found() {
     let found = cluster.schedules(&[leaves]);
     assert!(
         found[0]
-            .says
+            .message
             .contains("until the one on node-3 has finished"),
         "{found:?}"
     );
     let taint = "kubectl taint node node-3 node.kubernetes.io/out-of-service:NoExecute";
-    assert_eq!(found[0].types[1], taint);
+    assert_eq!(found[0].fix_commands[1], taint);
 }
 
 /// With all of them at once, a busy server answered none in time.
@@ -204,17 +204,17 @@ fn few_manifests_are_compared_at_the_same_time() {
     let plan = &minimal().plans[K3s.name()];
     let cluster = Cluster::of(Utf8Path::new("/generated"), minimal(), plan).unwrap();
     assert!(cluster.manifests.len() > 10);
-    let list = json!({"items": there(&cluster)}).to_string();
-    let (now, most) = (AtomicUsize::new(0), AtomicUsize::new(0));
+    let list = json!({"items": live_objects(&cluster)}).to_string();
+    let (now, max) = (AtomicUsize::new(0), AtomicUsize::new(0));
     let ask = |line: &str| {
         if line.contains(" get ") {
             return Ok(list.clone());
         }
-        most.fetch_max(now.fetch_add(1, Ordering::SeqCst) + 1, Ordering::SeqCst);
+        max.fetch_max(now.fetch_add(1, Ordering::SeqCst) + 1, Ordering::SeqCst);
         // The first wait for the others, however slowly threads start.
         for _ in 0..2000 {
             thread::sleep(Duration::from_millis(5));
-            if most.load(Ordering::SeqCst) >= AT_ONCE {
+            if max.load(Ordering::SeqCst) >= AT_ONCE {
                 break;
             }
         }
@@ -222,17 +222,17 @@ fn few_manifests_are_compared_at_the_same_time() {
         Ok(String::new())
     };
     cluster.compare(&ask);
-    assert_eq!(most.into_inner(), AT_ONCE);
+    assert_eq!(max.into_inner(), AT_ONCE);
 }
 
 #[test]
 fn objects_that_differ_are_found() {
-    let check = |answer: Result<&str, &str>, kind: Kind, says: &str, types: &[&str]| {
-        check(&found(&|_| {}, answer), kind, says, types);
+    let check = |answer: Result<&str, &str>, kind: Kind, expected: &str, types: &[&str]| {
+        check(&found(&|_| {}, answer), kind, expected, types);
     };
     check(
         Ok(DIFFERENCE),
-        Kind::Differs,
+        Kind::Drifted,
         "StatefulSet grafana: spec.replicas is 0 instead of 1",
         &[APPLY],
     );
@@ -241,7 +241,7 @@ fn objects_that_differ_are_found() {
         Err(&format!(
             "The StatefulSet \"grafana\" is invalid: {forbidden}"
         )),
-        Kind::Differs,
+        Kind::Drifted,
         &format!("StatefulSet grafana cannot become as described: {forbidden}"),
         &[
             "kubectl -n lurus-minimal delete statefulset/grafana --cascade=orphan",
@@ -261,8 +261,8 @@ fn objects_that_differ_are_found() {
 
 #[test]
 fn what_is_not_described_is_found() {
-    let check = |change: &dyn Fn(&mut Vec<Value>), says: &str, types: &[&str]| {
-        check(&found(change, Ok("")), Kind::Differs, says, types);
+    let check = |change: &dyn Fn(&mut Vec<Value>), expected: &str, types: &[&str]| {
+        check(&found(change, Ok("")), Kind::Drifted, expected, types);
     };
     check(
         &|there| {
@@ -305,7 +305,7 @@ fn a_kubernetes_that_does_not_answer_is_one_finding() {
         &compare(Err(refused)),
         Kind::Unknown,
         &format!("Kubernetes does not answer: {refused}"),
-        &[WHERE],
+        &[CONTEXT_HINT],
     );
     check(
         &compare(Err("sh: 1: kubectl: not found")),
@@ -317,15 +317,15 @@ fn a_kubernetes_that_does_not_answer_is_one_finding() {
         &compare(Ok("{\"items\": []}")),
         Kind::NotReady,
         "nothing of minimal is in the Kubernetes that `kubectl` reaches; generated/minimal/book/k3s/planned.md says how to start it",
-        &[WHERE],
+        &[CONTEXT_HINT],
     );
 }
 
 #[test]
 fn secrets_are_compared_and_not_shown() {
     let secrets = K3s::secrets(&plan(), "/with space/minimal");
-    let given = &secrets[0];
-    assert_eq!(given.file, "/with space/minimal/k3s/.env");
+    let provided = &secrets[0];
+    assert_eq!(provided.file, "/with space/minimal/k3s/.env");
     // Runs the lines with a `kubectl` that does this.
     let answer = |create: &str, diff: &str| {
         let kubectl = format!(
@@ -335,23 +335,26 @@ fn secrets_are_compared_and_not_shown() {
             let line = format!("{kubectl}; {line}");
             crate::system::remote::ask(&line)
         };
-        secret(given, &ask)
+        secret(provided, &ask)
     };
     assert!(answer("echo made", "return 0").is_empty());
     let differs = "printf '@@ -1,5 +1,5 @@\\n kind: Secret\\n metadata:\\n   name: variables\\n data:\\n-  A: hunter2\\n+  A: hunter3\\n'; return 1";
     check(
         &answer("echo made", differs),
-        Kind::Differs,
+        Kind::Drifted,
         "Secret variables: data.A differs; this clone may have the wrong secrets, so get them from whoever deployed the cluster",
         &[],
     );
     let adds = differs
         .replace("-1,5 +1,5", "-1,5 +1,6")
         .replace("-  A: hunter2\\n+  A", "   A: hunter2\\n+  B");
-    assert_eq!(answer("echo made", &adds)[0].types, [given.give.as_str()]);
+    assert_eq!(
+        answer("echo made", &adds)[0].fix_commands,
+        [provided.apply_command.as_str()]
+    );
     for (create, diff) in [("return 1", "return 0"), ("echo made", "return 2")] {
         let findings = answer(create, diff);
         assert_eq!(findings[0].kind, Kind::Unknown, "{create}, {diff}");
-        assert!(findings[0].types.is_empty());
+        assert!(findings[0].fix_commands.is_empty());
     }
 }

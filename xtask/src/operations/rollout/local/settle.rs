@@ -13,7 +13,7 @@ use crate::observe::drift::{self, Finding, Kind};
 use crate::planner::local::TIMEOUT;
 use crate::planner::local::settle::{checks, first_runs};
 use crate::repo::workspace::Workspace;
-use crate::run::{Operation, Phase, Runner, Stopped};
+use crate::run::{Operation, Phase, Runner, StepFailure};
 use crate::safety::{CheckedPlan, check};
 use crate::step::Stage;
 use crate::system::outcome::Failure;
@@ -74,7 +74,7 @@ impl Settle<'_> {
             let (mut observed, found) = drift::find(workspace, compiled, On::Local, &self.shell)?;
             let observer = Observer::new(plan, On::Local, &self.shell);
             let of_products = drift::products::compare(&observer, &mut observed, &found.running);
-            let findings = [found.silent, found.findings, of_products].concat();
+            let findings = [found.unreachable, found.findings, of_products].concat();
             let is_late = start.elapsed().as_secs() >= self.timeout;
             if is_late || findings.iter().all(|one| one.kind != Kind::Unknown) {
                 return Ok(findings);
@@ -104,7 +104,7 @@ impl Operation for Settle<'_> {
         &mut self,
         phase: usize,
         _: &Stage,
-        _: &Stopped,
+        _: &StepFailure,
         failure: Failure,
     ) -> Result<(), Failure> {
         // A task that fails has printed why, and the cluster is usable without it.

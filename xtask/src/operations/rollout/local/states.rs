@@ -26,7 +26,7 @@ pub(super) fn passes(
     plan: &Plan,
 ) -> Result<Vec<Pass>, Failure> {
     let from = |answer: &str| encryption::passes(plan, &states(plan, answer), &BTreeMap::new());
-    let running = project.answer(&of_containers(plan.identity()))?.out;
+    let running = project.run_shell(&of_containers(plan.identity()))?.stdout;
     if !running.trim().is_empty() {
         return Ok(from(&running));
     }
@@ -37,7 +37,7 @@ pub(super) fn passes(
 }
 
 /// Notes the states of a cluster that is about to stop, unless its data goes with it.
-pub(super) fn remember(
+pub(super) fn save_states(
     workspace: &Workspace,
     project: &LocalProject,
     name: &str,
@@ -45,7 +45,9 @@ pub(super) fn remember(
 ) -> Result<(), Failure> {
     let note = note(workspace, name);
     for cluster in clusters(workspace, Some(name))? {
-        let running = project.answer(&of_containers(cluster.identity()))?.out;
+        let running = project
+            .run_shell(&of_containers(cluster.identity()))?
+            .stdout;
         if volumes && note.exists() {
             fs::remove_file(&note)?;
         } else if !volumes && !running.trim().is_empty() {

@@ -11,18 +11,18 @@ use crate::planner::encryption::Pass;
 use crate::repo::description::{self, Description, Warnings};
 use crate::repo::sync::{Mode, sync};
 use crate::repo::workspace::Workspace;
-use crate::secrets::{self, Absent, Scope};
+use crate::secrets::{self, MissingPolicy, Scope};
 use crate::system::outcome::Failure;
 use crate::system::target::On;
 
-pub(super) struct Between {
+pub(super) struct IntermediatePass {
     pub(super) workspace: Workspace,
     pub(super) description: Description,
     /// Whether members have other addresses than the described ones, and so other certificates.
     has_own_certificates: bool,
 }
 
-impl Between {
+impl IntermediatePass {
     pub(super) fn of(pass: &Pass, workspace: &Workspace, cluster: &str) -> Result<Self, Failure> {
         let mut clusters = description::clusters(workspace, Some(cluster))?;
         clusters
@@ -51,7 +51,7 @@ impl Between {
         fs::set_permissions(scratch(workspace, cluster), private)?;
         let tree = description.tree();
         sync(&tree, &between.generated, &description.scope, Mode::Write)?;
-        let (own, copy) = (
+        let (secret, copy) = (
             workspace.generated.join(cluster),
             between.generated.join(cluster),
         );
@@ -59,14 +59,14 @@ impl Between {
         let plans = description.compiled[0].plans.values();
         let secrets = plans.flat_map(|plan| &plan.secrets);
         let secrets: Vec<String> = secrets
-            .map(|own| format!("{}=", own.name.env_name()))
+            .map(|secret| format!("{}=", secret.name.env_name()))
             .chain([format!(
                 "{}=",
                 lurus_spec::targets::local::machine::PORT_OFFSET
             )])
             .collect();
         let scope = Scope::of(on.name());
-        let (store, copied) = (scope.store(&own), scope.store(&copy));
+        let (store, copied) = (scope.store(&secret), scope.store(&copy));
         let all = fs::read_to_string(&store)?;
         let needed = all.split_inclusive('\n');
         // Comments have the earlier values, which a rollout may replace.
@@ -76,10 +76,10 @@ impl Between {
         fs::create_dir_all(copied.with_file_name(""))?;
         fs::copy(store, &copied)?;
         fs::write(copied, needed.collect::<String>())?;
-        fs::create_dir_all(own.join("provided"))?;
-        let former = workspace.generated.with_file_name(SHARED_KUBECONFIG);
-        let provided = (own.join("provided"), copy.join("provided"));
-        let mut links = vec![(former, root.join(SHARED_KUBECONFIG))];
+        fs::create_dir_all(secret.join("provided"))?;
+        let previous = workspace.generated.with_file_name(SHARED_KUBECONFIG);
+        let provided = (secret.join("provided"), copy.join("provided"));
+        let mut links = vec![(previous, root.join(SHARED_KUBECONFIG))];
         if self.has_own_certificates {
             copy_folder(&provided.0, &provided.1)?;
         } else {
@@ -90,7 +90,12 @@ impl Between {
                 symlink(original, link)?;
             }
         }
-        secrets::keep(between, &description.compiled[0], scope, Absent::Named)?;
+        secrets::reconcile(
+            between,
+            &description.compiled[0],
+            scope,
+            MissingPolicy::Named,
+        )?;
         Ok(())
     }
 }

@@ -14,7 +14,7 @@ use crate::run::Consent;
 use crate::run::lock::HostLock;
 use crate::run::session::preview;
 use crate::safety::check;
-use crate::secrets::{self, Absent, Scope};
+use crate::secrets::{self, MissingPolicy, Scope};
 use crate::step::Action;
 
 fn clusters() -> Vec<Cluster> {
@@ -37,7 +37,7 @@ impl Deploy for Target {
     fn plan(&self, goal: Goal<'_>, _has_begun: bool) -> Result<CheckedPlan, Failure> {
         let plan = &goal.description.compiled[0].plans["hosts"];
         let state = plan.encryption(&"cache".parse().unwrap());
-        let stage = Stage::alone(Action::Reload(state.to_string()), Vec::new());
+        let stage = Stage::single_step(Action::Reload(state.to_string()), Vec::new());
         let stages = (self.has_other_changes || goal.pass.moves()).then_some(stage);
         check(
             plan,
@@ -64,12 +64,12 @@ fn roll_out(has_other_changes: bool, consent: &Consent) -> (String, Vec<String>)
     let workspace = &Workspace::new(spec, Some(generated)).unwrap();
     let description = &description::compiled(workspace, Some("shop"), Warnings::Hidden).unwrap();
     let compiled = &description.compiled[0];
-    secrets::keep(workspace, compiled, Scope::Deployed, Absent::Named).unwrap();
+    secrets::reconcile(workspace, compiled, Scope::Deployed, MissingPolicy::Named).unwrap();
     let (plan, target) = (&compiled.plans["hosts"], Target { has_other_changes });
     let mut passes = encryption::passes(plan, &states(plan, "cache-1 off \n"), &[].into());
     passes.insert(0, passes[0].before());
     let passes = Passes::plan(&target, On::Hosts, workspace, description, passes).unwrap();
-    let shown = preview("shop", &passes.phases, &passes);
+    let preview_text = preview("shop", &passes.phases, &passes);
     let (shell, ran) = (Shell::new(&workspace.root, plan), RefCell::new(Vec::new()));
     let simulator = |stage: &Stage, _: &[&str]| {
         ran.borrow_mut().push(stage.steps[0].action.id());
@@ -80,7 +80,7 @@ fn roll_out(has_other_changes: bool, consent: &Consent) -> (String, Vec<String>)
         ..Runner::new(HostLock::new(plan, &shell, Vec::new(), "rollout"), consent)
     };
     passes.run(&runner).unwrap();
-    (shown, ran.take())
+    (preview_text, ran.take())
 }
 
 #[test]

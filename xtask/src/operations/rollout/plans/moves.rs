@@ -2,25 +2,26 @@
 
 use std::sync::LazyLock;
 
-use lurus_spec::targets::Kept;
+use lurus_spec::targets::PersistentVolumes;
 
 use super::*;
 use crate::backend::answer::Answer;
 use crate::changes::danger::{Consents, of_step};
-use crate::fixture::template::placed;
+use crate::fixture::template::on_hosts;
 use crate::observe::departures::Departures;
-use crate::safety::members::{mixed_architectures, must_keep_serving};
+use crate::safety::members::{ensure_serving, mixed_architectures};
 
 const FIRST: (&str, u8) = ("node-1", 11);
 const SECOND: (&str, u8) = ("node-2", 12);
 const THIRD: (&str, u8) = ("node-3", 13);
 const FOURTH: (&str, u8) = ("node-4", 14);
 
-static THREE: LazyLock<Description> = LazyLock::new(|| placed(&[FIRST, SECOND, THIRD], 1));
-static FOUR: LazyLock<Description> = LazyLock::new(|| placed(&[FIRST, SECOND, THIRD, FOURTH], 2));
-static PRIMARY_MOVED: LazyLock<Description> = LazyLock::new(|| placed(&[FOURTH, SECOND, THIRD], 1));
+static THREE: LazyLock<Description> = LazyLock::new(|| on_hosts(&[FIRST, SECOND, THIRD], 1));
+static FOUR: LazyLock<Description> = LazyLock::new(|| on_hosts(&[FIRST, SECOND, THIRD, FOURTH], 2));
+static PRIMARY_MOVED: LazyLock<Description> =
+    LazyLock::new(|| on_hosts(&[FOURTH, SECOND, THIRD], 1));
 static BACKUPS_MOVED: LazyLock<Description> =
-    LazyLock::new(|| placed(&[FIRST, SECOND, ("node-3", 15)], 1));
+    LazyLock::new(|| on_hosts(&[FIRST, SECOND, ("node-3", 15)], 1));
 
 fn ids(commit: &Commit<'_>, observed: &Observed) -> Vec<String> {
     let (_, stages) = commit.stages(observed, &[]).unwrap();
@@ -31,7 +32,7 @@ fn ids(commit: &Commit<'_>, observed: &Observed) -> Vec<String> {
 #[test]
 fn a_host_moves_alive() {
     let (three, moved) = (Commit::of(&THREE), Commit::of(&PRIMARY_MOVED));
-    moved.assert_whole("move", &moved.finds(three.deployed()), &[]);
+    moved.assert_snapshots("move", &moved.finds(three.deployed()), &[]);
     let four = Commit::of(&FOUR);
     assert_plan(
         "move-to-last-host",
@@ -44,20 +45,20 @@ fn a_host_that_keeps_its_name_moves_after_its_death_once_the_operator_says_so() 
     let (three, moved) = (Commit::of(&THREE), Commit::of(&BACKUPS_MOVED));
     let mut observed = moved.finds(three.deployed());
     assert!(ids(&moved, &observed).contains(&"carry/backups-1".to_owned()));
-    observed.former[0].facts = Err("timed out".to_owned());
+    observed.former_hosts[0].facts = Err("timed out".to_owned());
     assert!(
         moved
             .plan(&observed, &[])
             .contains("add `--without node-3-old`")
     );
-    moved.assert_whole("move-from-dead-host", &observed, &["node-3-old".to_owned()]);
+    moved.assert_snapshots("move-from-dead-host", &observed, &["node-3-old".to_owned()]);
 }
 
 #[test]
 fn a_silent_host_that_may_have_the_primary_gets_no_namesake() {
     let (three, moved) = (Commit::of(&THREE), Commit::of(&PRIMARY_MOVED));
     let mut observed = moved.finds(three.deployed());
-    observed.former[0].facts = Err("timed out".to_owned());
+    observed.former_hosts[0].facts = Err("timed out".to_owned());
     assert!(
         moved
             .plan(&observed, &["node-1".to_owned()])
@@ -67,7 +68,7 @@ fn a_silent_host_that_may_have_the_primary_gets_no_namesake() {
 
 #[test]
 fn the_only_host_moves_with_all_its_volumes() {
-    let [old, new] = [FIRST, SECOND].map(|host| placed(&[host], 1));
+    let [old, new] = [FIRST, SECOND].map(|host| on_hosts(&[host], 1));
     let notes = crate::changes::relocated::cautions(&new.compiled[0], &old.compiled[0].record);
     assert!(
         notes
@@ -80,7 +81,7 @@ fn the_only_host_moves_with_all_its_volumes() {
     let volumes = old.healthy_host("node-1").volumes.into_iter();
     let size = lurus_spec::literal::Size::mib(100);
     observed.volume_sizes = volumes.map(|volume| (volume, size)).collect();
-    new.assert_whole("move-only-host", &observed, &[]);
+    new.assert_snapshots("move-only-host", &observed, &[]);
 
     let plan = ids(&new, &observed).join("\n");
     let order = [
@@ -100,7 +101,7 @@ fn the_only_host_moves_with_all_its_volumes() {
 fn a_stray_member_is_removed_and_a_lost_quorum_names_its_recovery() {
     let three = Commit::of(&THREE);
     let mut observed = three.deployed();
-    let stray = Listed {
+    let stray = ListedMember {
         id: "4".into(),
         name: String::new(),
         addresses: vec!["10.0.0.14".into()],
@@ -201,14 +202,14 @@ fn a_cluster_that_may_have_run_starts_empty_only_on_request() {
         shell: &shell,
         images: &SavedImages::default(),
         without: &[],
-        patience: None,
+        timeout: None,
         skips_migrations: false,
         pass: &Pass::default(),
     };
     let (mut options, empty) = (commit.options(), commit.finds(Observed::default()));
     let says = |is_ci, text: &str| {
-        let said = format!("{:?}", rollout.check_empty_start(&options, &empty, is_ci));
-        assert!(said.contains(text), "{said}");
+        let message = format!("{:?}", rollout.check_empty_start(&options, &empty, is_ci));
+        assert!(message.contains(text), "{message}");
     };
     says(false, "first start");
     says(true, "would start empty, and a CI job");
@@ -218,9 +219,9 @@ fn a_cluster_that_may_have_run_starts_empty_only_on_request() {
     rollout.mark_as_deployed(&options);
     says(false, "has deployed it before");
 
-    let mut kept = Kept::default();
-    kept.volumes.entry("pg-1-data".to_owned()).or_default();
-    let step = &kept.lost(&Kept::default())[0];
+    let mut stored = PersistentVolumes::default();
+    stored.volumes.entry("pg-1-data".to_owned()).or_default();
+    let step = &stored.lost(&PersistentVolumes::default())[0];
     let terms = of_step(rollout.compiled, "shop/hosts/old", step).terms;
     Consents::write(
         &root.join("consent/shop"),
@@ -242,12 +243,12 @@ fn a_cluster_that_may_have_run_starts_empty_only_on_request() {
 
 #[test]
 fn not_all_edges_stop_at_once_while_a_host_stays() {
-    let others = placed(&[("node-5", 15), ("node-6", 16), ("node-7", 17), FOURTH], 2);
+    let others = on_hosts(&[("node-5", 15), ("node-6", 16), ("node-7", 17), FOURTH], 2);
     let verdict = |description: &Description, anyway| {
         let (commit, record) = (Commit::of(description), &description.compiled[0].record);
         let observed = commit.finds(Commit::of(&FOUR).deployed());
         let departures = Departures::of(commit.hosts_plan(), record, &observed);
-        must_keep_serving(
+        ensure_serving(
             commit.hosts_plan(),
             &observed,
             &departures,
@@ -265,7 +266,7 @@ fn not_all_edges_stop_at_once_while_a_host_stays() {
 
 #[test]
 fn two_servers_that_keep_their_names_are_not_replaced_at_once() {
-    let replaced = placed(&[FIRST, ("node-2", 14), ("node-3", 15)], 1);
+    let replaced = on_hosts(&[FIRST, ("node-2", 14), ("node-3", 15)], 1);
     let replaced = Commit::of(&replaced);
     let plan = replaced.plan(&replaced.finds(Commit::of(&THREE).deployed()), &[]);
     assert!(plan.contains("nothing was changed"), "{plan}");

@@ -8,8 +8,8 @@ use super::*;
 use crate::changes::Disturbance;
 use crate::changes::danger::Consents;
 use crate::changes::report::Report;
-use crate::repo::sync::Before;
-use crate::safety::felt;
+use crate::repo::sync::Baseline;
+use crate::safety::user_impact;
 
 fn with<C: Any + Clone>(edit: impl Fn(C) -> C) -> Description {
     edited(|mut cluster| {
@@ -45,7 +45,7 @@ fn the_comment_and_the_plan_name_the_same_outages_and_switchovers() {
                 file.executable,
             )
         });
-        let comparison = Before::committed(files)
+        let comparison = Baseline::committed(files)
             .compared(&tree, &new.scope)
             .unwrap();
         let report = Report::of(
@@ -55,7 +55,7 @@ fn the_comment_and_the_plan_name_the_same_outages_and_switchovers() {
             &[],
             &Consents::default(),
             Vec::new(),
-            felt,
+            user_impact,
         );
         let comment = report.comment(&[], None);
         assert!(
@@ -99,7 +99,7 @@ fn an_outage_follows_the_calls_between_services() {
             restarted: [member.to_owned()].into(),
             ..Disturbance::default()
         };
-        felt(&described.compiled[0].plans["hosts"], &disturbance).join("; ")
+        user_impact(&described.compiled[0].plans["hosts"], &disturbance).join("; ")
     };
     assert_eq!(
         restart("main-1"),

@@ -10,7 +10,7 @@ use super::*;
 use crate::backend::shell::{FUNCTIONS, Shell};
 use crate::secrets::certificate::DAY;
 use crate::secrets::tls::ending;
-use crate::secrets::tls::tests::{Place, of_team, serving, with_tls};
+use crate::secrets::tls::tests::{Fixture, of_team, serving, with_tls};
 use crate::secrets::{Scope, rotation, unfinished};
 use crate::system::target::On;
 
@@ -37,12 +37,17 @@ awaits() { :; }; ready() { :; }; sleep() { :; }; lock() { :; }; unlock() { :; };
 const RENEWED: [&str; 3] = ["pg-1 reload", "pg-2 reload", "pg-2 reload"];
 const OWN: &str = "local/provided/tls.d/pg-1";
 
-fn place() -> Place {
-    Place::provided(&[&Local])
+fn place() -> Fixture {
+    Fixture::provided(&[&Local])
 }
 
 /// Runs the command on members that are well, and returns what they were told: `restart cache-1`.
-fn rotate(place: &Place, on: On, first: Phase, fails: &str) -> (Result<(), Failure>, Vec<String>) {
+fn rotate(
+    place: &Fixture,
+    on: On,
+    first: Phase,
+    fails: &str,
+) -> (Result<(), Failure>, Vec<String>) {
     let root = place.workspace.generated.parent().unwrap();
     fs::write(root.join("log"), "").unwrap();
     let shell = Shell {
@@ -76,33 +81,34 @@ fn rotate(place: &Place, on: On, first: Phase, fails: &str) -> (Result<(), Failu
     };
     let result = super::rotate(&rotation, first, &Consent::GIVEN);
     let log = fs::read_to_string(root.join("log")).unwrap();
-    let told = log.lines().map(|line| {
+    let commands = log.lines().map(|line| {
         let words: Vec<&str> = line.split(' ').collect();
         words[words.len() - 2..].join(" ")
     });
-    let mut told: Vec<String> = told.collect();
+    let mut commands: Vec<String> = commands.collect();
     // Reloads are done at the same time.
-    told.chunk_by_mut(|one, other| one.ends_with("reload") && other.ends_with("reload"))
+    commands
+        .chunk_by_mut(|one, other| one.ends_with("reload") && other.ends_with("reload"))
         .for_each(<[String]>::sort);
-    (result, told)
+    (result, commands)
 }
 
-fn why(result: Result<(), Failure>) -> String {
+fn error_text(result: Result<(), Failure>) -> String {
     format!("{:?}", result.unwrap_err())
 }
 
 #[test]
 fn a_renewal_reloads_servers_and_leaves_clients_alone() {
-    let place = Place::provided(&[&Local, &Hosts]);
+    let place = Fixture::provided(&[&Local, &Hosts]);
     let files =
         || ["ca.crt", "tls.crt", "tls.key"].map(|file| place.read(&format!("{OWN}/{file}")));
     let (before, hosts) = (
         files(),
         place.read("hosts/node-1/provided/tls.d/pg-1/tls.crt"),
     );
-    let (result, told) = rotate(&place, On::Local, Phase::Renew, "nothing");
+    let (result, commands) = rotate(&place, On::Local, Phase::Renew, "nothing");
     result.unwrap();
-    assert_eq!(told, RENEWED);
+    assert_eq!(commands, RENEWED);
     let after = files();
     assert!(before[0] == after[0] && before[1] != after[1] && before[2] != after[2]);
     assert_eq!(
@@ -117,13 +123,13 @@ fn an_interrupted_change_of_the_authority_is_named_and_goes_on_where_it_ended() 
     let trusted = || place.read(&format!("{OWN}/ca.crt"));
     let old = trusted();
     let (result, first) = rotate(&place, On::Local, Phase::TrustBoth, "restart pg-2");
-    assert!(why(result).contains("rotate shop --ca --on local` to resume"));
+    assert!(error_text(result).contains("rotate shop --ca --on local` to resume"));
     let begun = unfinished(&place.workspace, &place.compiled, Scope::Local).unwrap();
     assert_eq!(
         begun.into_values().collect::<Vec<_>>(),
         ["cargo xtask secrets rotate shop --ca --on local"]
     );
-    assert!(why(rotate(&place, On::Local, Phase::Renew, "nothing").0).contains("first run"));
+    assert!(error_text(rotate(&place, On::Local, Phase::Renew, "nothing").0).contains("first run"));
     place.store(&Local).provide(now()).unwrap();
     assert!(trusted().contains(&old) && trusted() != old);
 
@@ -152,8 +158,8 @@ fn without_its_key_a_ca_renews_nothing_and_can_be_replaced() {
     let place = place();
     place.sh("provided/tls.d/local/current", "rm ca.key");
     let old = place.read(&format!("{OWN}/ca.crt"));
-    let (result, told) = rotate(&place, On::Local, Phase::Renew, "nothing");
-    assert!(why(result).contains("ca.key from a colleague") && told.is_empty());
+    let (result, commands) = rotate(&place, On::Local, Phase::Renew, "nothing");
+    assert!(error_text(result).contains("ca.key from a colleague") && commands.is_empty());
     rotate(&place, On::Local, Phase::TrustBoth, "nothing")
         .0
         .unwrap();
@@ -166,8 +172,10 @@ fn a_team_brings_its_next_authority_and_the_same_root_costs_no_restart() {
     let (place, store) = (place(), "provided/tls.d/local");
     let run = || rotate(&place, On::Local, Phase::TrustBoth, "nothing");
     place.sh(&format!("{store}/next"), &of_team(10, ""));
-    let (result, told) = run();
-    assert!(why(result).contains("provide one that is valid for longer") && told.is_empty());
+    let (result, commands) = run();
+    assert!(
+        error_text(result).contains("provide one that is valid for longer") && commands.is_empty()
+    );
     place.sh(&format!("{store}/next"), &of_team(99, ""));
     run().0.unwrap();
     assert_eq!(
@@ -175,42 +183,42 @@ fn a_team_brings_its_next_authority_and_the_same_root_costs_no_restart() {
         place.read(&format!("{store}/current/root.crt"))
     );
 
-    assert!(why(run().0).contains("put the new one into"));
+    assert!(error_text(run().0).contains("put the new one into"));
     let again = of_team(200, "").replace("certify root", "cp ../current/root.* . #");
     place.sh(&format!("{store}/next"), &again);
-    let (result, told) = run();
+    let (result, commands) = run();
     result.unwrap();
-    assert_eq!(told, RENEWED);
+    assert_eq!(commands, RENEWED);
 }
 
 #[test]
 fn an_authority_that_has_ended_is_replaced_in_one_step() {
-    let place = Place::new();
+    let place = Fixture::new();
     place.store(&Local).provide(now() - 4000 * DAY).unwrap();
-    let (result, told) = rotate(&place, On::Local, Phase::Renew, "nothing");
-    assert!(why(result).contains("the CA expired on") && told.is_empty());
-    let (result, told) = rotate(&place, On::Local, Phase::TrustBoth, "nothing");
+    let (result, commands) = rotate(&place, On::Local, Phase::Renew, "nothing");
+    assert!(error_text(result).contains("the CA expired on") && commands.is_empty());
+    let (result, commands) = rotate(&place, On::Local, Phase::TrustBoth, "nothing");
     result.unwrap();
-    assert_eq!(told.len(), 3, "{told:?}");
+    assert_eq!(commands.len(), 3, "{commands:?}");
 }
 
 #[test]
 fn a_host_gets_only_its_certificates_and_only_if_its_clock_is_right() {
-    let place = Place::provided(&[&Local, &Hosts]);
+    let place = Fixture::provided(&[&Local, &Hosts]);
     // A change that has begun does not ask for the other files of hosts.
     place
         .store(&Hosts)
         .record(Phase::Renew, &BTreeSet::new())
         .unwrap();
-    let (result, told) = rotate(&place, On::Hosts, Phase::Renew, "home");
-    assert!(why(result).contains("`cargo xtask rollout shop`") && told.is_empty());
-    let (result, told) = rotate(&place, On::Hosts, Phase::Renew, "clock");
-    assert!(why(result).contains("the clock of node-2 is behind") && told.is_empty());
-    let (result, told) = rotate(&place, On::Hosts, Phase::Renew, "nothing");
+    let (result, commands) = rotate(&place, On::Hosts, Phase::Renew, "home");
+    assert!(error_text(result).contains("`cargo xtask rollout shop`") && commands.is_empty());
+    let (result, commands) = rotate(&place, On::Hosts, Phase::Renew, "clock");
+    assert!(error_text(result).contains("the clock of node-2 is behind") && commands.is_empty());
+    let (result, commands) = rotate(&place, On::Hosts, Phase::Renew, "nothing");
     result.unwrap();
     let copy = "generated/shop/hosts/node-2 provided/tls.d";
-    assert!(told[..2].contains(&copy.to_owned()), "{told:?}");
-    assert_eq!(told[2..], ["pg-1 reload", "pg-2 reload"]);
+    assert!(commands[..2].contains(&copy.to_owned()), "{commands:?}");
+    assert_eq!(commands[2..], ["pg-1 reload", "pg-2 reload"]);
 }
 
 #[test]
@@ -219,7 +227,7 @@ fn a_renewal_that_a_port_does_not_serve_fails_and_is_repeated() {
     place.compiled = with_tls(Some(serving(&[]).also_on("sql", Handshake::Direct)));
     let (result, _) = rotate(&place, On::Local, Phase::Renew, "verify pg-1");
     let step = crate::step::Action::VerifyCertificates("pg-1".to_owned());
-    assert!(why(result).contains(&step.title()));
+    assert!(error_text(result).contains(&step.title()));
     let (result, mut told) = rotate(&place, On::Local, Phase::Renew, "nothing");
     result.unwrap();
     told[2..].sort();
@@ -239,14 +247,14 @@ fn a_canary_that_fails_gets_its_old_files_back_and_nobody_else_new_ones() {
         )
     };
     let before = files();
-    let (result, told) = rotate(&place, On::Local, Phase::Renew, "reload");
-    assert!(why(result).contains("pg-2 is healthy with its old certificate again"));
-    assert_eq!(told, ["restart pg-2"]);
+    let (result, commands) = rotate(&place, On::Local, Phase::Renew, "reload");
+    assert!(error_text(result).contains("pg-2 is healthy with its old certificate again"));
+    assert_eq!(commands, ["restart pg-2"]);
     assert_eq!(files(), before);
     assert_eq!(place.store(&Local).progress(), Ok(None));
 
     let (result, _) = rotate(&place, On::Local, Phase::TrustBoth, "reload");
-    assert!(why(result).contains("pg-2 is healthy with its old certificate again"));
+    assert!(error_text(result).contains("pg-2 is healthy with its old certificate again"));
     assert_eq!(files(), before);
     rotate(&place, On::Local, Phase::TrustBoth, "nothing")
         .0
@@ -266,9 +274,9 @@ fn a_rotation_that_has_handed_out_weak_certificates_is_repeated_on_unhealthy_mem
         store.record(stuck, &["pg-1".to_owned()].into()).unwrap();
         // `secrets` replaces the files, but cannot tell the members.
         store.provide(now()).unwrap();
-        let (result, told) = rotate(&place, On::Local, first, "health");
+        let (result, commands) = rotate(&place, On::Local, first, "health");
         result.unwrap();
-        assert!(told.contains(&expected.to_owned()), "{told:?}");
+        assert!(commands.contains(&expected.to_owned()), "{commands:?}");
         assert_eq!(store.has_served_weak(now()), Ok(false));
     }
 }
@@ -325,12 +333,12 @@ fn a_new_ca_that_a_release_left_in_any_phase_is_finished() {
             String::new(),
         ),
     ] {
-        let place = Place::new();
+        let place = Fixture::new();
         place.sh("", &format!("cp -R {}/. .", begun.path("")));
         fs::write(place.path(store).join("rotation.txt"), record).unwrap();
         place.sh(store, script);
-        let (result, told) = rotate(&place, On::Local, Phase::TrustBoth, "nothing");
-        assert_eq!((result, told.join(", ")), (Ok(()), expected));
+        let (result, commands) = rotate(&place, On::Local, Phase::TrustBoth, "nothing");
+        assert_eq!((result, commands.join(", ")), (Ok(()), expected));
         assert_eq!(place.read(&format!("{OWN}/ca.crt")), next);
         assert_eq!(place.read(&format!("{store}/current/ca.crt")), next);
         assert_eq!(place.store(&Local).progress(), Ok(None));

@@ -18,7 +18,7 @@ use crate::backend::shell::{FUNCTIONS, Shell};
 use crate::repo::workspace::Workspace;
 use crate::secrets::rotation::Store;
 use crate::secrets::store::parse;
-use crate::secrets::{Absent, Edited, Scope, unfinished, update};
+use crate::secrets::{EditPolicy, MissingPolicy, Scope, unfinished, update};
 
 const APP: &str = "NATS_APP_PASSWORD";
 /// The store of `local`.
@@ -87,25 +87,25 @@ fn in_pods() -> Vec<Cluster> {
     clusters.collect()
 }
 
-struct Place {
+struct Fixture {
     _directory: tempfile::TempDir,
     workspace: Workspace,
     compiled: &'static Compiled,
     /// A line that contains this fails.
     fails: &'static str,
     /// How a member is that is not well.
-    ill: Mutex<(&'static str, &'static str)>,
+    unhealthy: Mutex<(&'static str, &'static str)>,
     /// What hosts have in the place of their secrets, if it is not what this machine has for them.
     secrets: Option<&'static str>,
     /// Where hosts have their files.
     folder: &'static str,
     /// How many hosts are asked at this moment, and how many were at most.
-    asked: Mutex<(usize, usize)>,
+    concurrency: Mutex<(usize, usize)>,
     /// How many must have been asked at once before one answers.
-    together: usize,
+    min_concurrency: usize,
 }
 
-impl Place {
+impl Fixture {
     /// A cluster whose secrets were created, and which runs.
     fn new() -> Self {
         static COMPILED: LazyLock<Compiled> = LazyLock::new(|| compile(&described()[0]).unwrap());
@@ -129,11 +129,11 @@ impl Place {
             workspace: Workspace::new(spec, Some(generated)).unwrap(),
             compiled,
             fails: "nothing",
-            ill: Mutex::new(("nobody", "")),
+            unhealthy: Mutex::new(("nobody", "")),
             secrets: None,
             folder: "/opt/lurus/shop",
-            asked: Mutex::default(),
-            together: 1,
+            concurrency: Mutex::default(),
+            min_concurrency: 1,
         };
         place.update().unwrap();
         place
@@ -143,7 +143,14 @@ impl Place {
         let (workspace, compiled) = (&self.workspace, self.compiled);
         let mut scopes = Scope::all(compiled).into_iter();
         scopes.try_for_each(|scope| {
-            update(workspace, compiled, scope, Absent::Named, Edited::Refused).map(drop)
+            update(
+                workspace,
+                compiled,
+                scope,
+                MissingPolicy::Named,
+                EditPolicy::Refused,
+            )
+            .map(drop)
         })
     }
 
@@ -179,8 +186,8 @@ impl Place {
         run.start(&Consent::new(!agree()?, true))
     }
 
-    fn is_ill(&self, member: &'static str, state: &'static str) {
-        *self.ill.lock().unwrap() = (member, state);
+    fn set_unhealthy(&self, member: &'static str, state: &'static str) {
+        *self.unhealthy.lock().unwrap() = (member, state);
     }
 
     fn root(&self) -> &Utf8Path {
@@ -197,17 +204,17 @@ impl Place {
 
     /// Waits for the others, however slowly threads start.
     fn wait(&self) {
-        let mut asked = self.asked.lock().unwrap();
+        let mut asked = self.concurrency.lock().unwrap();
         asked.0 += 1;
         asked.1 = asked.1.max(asked.0);
         drop(asked);
         for _ in 0..2000 {
-            if self.asked.lock().unwrap().1 >= self.together {
+            if self.concurrency.lock().unwrap().1 >= self.min_concurrency {
                 break;
             }
             thread::sleep(Duration::from_millis(5));
         }
-        self.asked.lock().unwrap().0 -= 1;
+        self.concurrency.lock().unwrap().0 -= 1;
     }
 
     fn answer(&self, line: &str) -> Result<String, String> {
@@ -215,7 +222,7 @@ impl Place {
             let asks = line.contains(" get ") && !line.contains("get secret");
             return Ok(if asks { PODS } else { "" }.to_owned());
         }
-        let ill = *self.ill.lock().unwrap();
+        let ill = *self.unhealthy.lock().unwrap();
         let members = ["nats-1", "nats-2", "nats-3", "web-1"].map(|name| {
             let state = match ill {
                 (ill, state) if ill == name => state,
@@ -273,7 +280,7 @@ impl Place {
 
 #[test]
 fn members_change_in_the_order_of_the_product() {
-    let place = Place::new();
+    let place = Fixture::new();
     let (old, production) = (place.value(OWN), [".env", "hosts/node-1/.env"]);
     let before = production.map(|path| place.read(path));
     place.rotate(&["nats-app-password"], On::Local).unwrap();
@@ -290,7 +297,7 @@ fn members_change_in_the_order_of_the_product() {
 
 #[test]
 fn a_member_restarts_once_for_several_secrets() {
-    let place = Place::new();
+    let place = Fixture::new();
     let names = [APP, "NATS_ROUTE_PASSWORD", "NATS_SYS_PASSWORD"];
     place.rotate(&names, On::Local).unwrap();
     let told = "/etc/nats/route.sh";
@@ -300,7 +307,7 @@ fn a_member_restarts_once_for_several_secrets() {
 
 #[test]
 fn an_interrupted_change_goes_on_with_the_same_value() {
-    let mut place = Place::new();
+    let mut place = Fixture::new();
     let old = place.value(OWN);
     place.fails = "nats-2";
     let Err(Failure::Machine(why)) = place.rotate(&[APP], On::Local) else {
@@ -337,8 +344,8 @@ fn an_interrupted_change_goes_on_with_the_same_value() {
 #[test]
 fn exchanged_values_undo_a_change() {
     const ROUTE: &str = "NATS_ROUTE_PASSWORD";
-    let mut place = Place::new();
-    let value = |place: &Place, path: &str| parse(&place.read(path)).0[ROUTE].0.clone();
+    let mut place = Fixture::new();
+    let value = |place: &Fixture, path: &str| parse(&place.read(path)).0[ROUTE].0.clone();
     let old = value(&place, OWN);
     place.fails = "--no-deps nats-2";
     assert!(place.rotate(&[ROUTE], On::Local).is_err());
@@ -356,7 +363,7 @@ fn exchanged_values_undo_a_change() {
 
 #[test]
 fn a_third_value_is_refused_while_members_have_two() {
-    let mut place = Place::new();
+    let mut place = Fixture::new();
     place.fails = "nats-2";
     assert!(place.rotate(&[APP], On::Local).is_err());
     let (store, new) = (place.read(OWN), place.value(OWN));
@@ -375,11 +382,11 @@ fn a_third_value_is_refused_while_members_have_two() {
 /// An interruption in the wrong moment leaves a member without a running container, and `up` waits for the end of the change.
 #[test]
 fn a_continued_change_starts_stopped_members() {
-    let mut place = Place::new();
+    let mut place = Fixture::new();
     place.fails = "up -d";
     assert!(place.rotate(&["NATS_ROUTE_PASSWORD"], On::Local).is_err());
     place.fails = "nothing";
-    place.is_ill("nats-1", "created\tCreated");
+    place.set_unhealthy("nats-1", "created\tCreated");
     place.rotate(&[], On::Local).unwrap();
     assert_eq!(place.ends()[..2], ["nats-1", "/etc/nats/route.sh"]);
 }
@@ -387,7 +394,7 @@ fn a_continued_change_starts_stopped_members() {
 /// Compose was interrupted while it recreated a container, which had both its names then.
 #[test]
 fn a_continued_change_recreates_what_was_half_recreated() {
-    let mut place = Place::new();
+    let mut place = Fixture::new();
     place.fails = "nats-2";
     assert!(place.rotate(&[APP], On::Local).is_err());
     place.fails = "nothing";
@@ -399,8 +406,8 @@ fn a_continued_change_recreates_what_was_half_recreated() {
 /// All values are in one object, and each that is given later makes it newer than the pods that have theirs.
 #[test]
 fn a_continued_change_leaves_pods_alone_that_have_their_values() {
-    let mut place = Place::in_pods();
-    let restarted = |place: &Place| {
+    let mut place = Fixture::in_pods();
+    let restarted = |place: &Fixture| {
         let ends = place.ends().into_iter();
         ends.filter(|end| end.starts_with("nats-") || end.starts_with("web-"))
             .collect::<Vec<_>>()
@@ -416,19 +423,19 @@ fn a_continued_change_leaves_pods_alone_that_have_their_values() {
 
 #[test]
 fn two_runs_do_not_work_at_the_same_time() {
-    let place = Place::new();
+    let place = Fixture::new();
     let folder = place.workspace.generated.join("shop");
-    let former = place.workspace.generated.join("former");
+    let previous = place.workspace.generated.join("former");
     let meanwhile = || -> Result<bool, Failure> {
         // As `gen` does when something in it changes.
-        fs::rename(&folder, &former)?;
+        fs::rename(&folder, &previous)?;
         fs::create_dir(&folder)?;
         let Err(Failure::Machine(why)) = place.rotate(&[APP], On::Local) else {
             panic!("two members of one group could be down");
         };
         assert!(why.starts_with("another rotation is running"), "{why}");
         fs::remove_dir(&folder)?;
-        fs::rename(&former, &folder)?;
+        fs::rename(&previous, &folder)?;
         Ok(true)
     };
     place.rotate_if(&[APP], On::Local, &meanwhile).unwrap();
@@ -436,7 +443,7 @@ fn two_runs_do_not_work_at_the_same_time() {
 
 #[test]
 fn a_refused_question_fails_and_changes_no_more_than_a_plan() {
-    let place = Place::new();
+    let place = Fixture::new();
     let store = place.read(OWN);
     let declined = Failure::Machine("nothing was changed".to_owned());
     assert_eq!(
@@ -449,16 +456,16 @@ fn a_refused_question_fails_and_changes_no_more_than_a_plan() {
 
 #[test]
 fn hosts_are_asked_at_the_same_time() {
-    let mut place = Place::new();
-    place.together = 2;
+    let mut place = Fixture::new();
+    place.min_concurrency = 2;
     place.rotate(&[APP], On::Hosts).unwrap();
-    assert!(place.asked.lock().unwrap().1 > 1);
+    assert!(place.concurrency.lock().unwrap().1 > 1);
 }
 
 /// Its members join others that still have the former value.
 #[test]
 fn a_new_host_gets_the_value_that_its_target_has() {
-    let place = Place::in_pods();
+    let place = Fixture::in_pods();
     let old = place.value(".env");
     place.rotate(&[APP], On::K3s).unwrap();
     let copy = "hosts/node-3/.env";
@@ -470,7 +477,7 @@ fn a_new_host_gets_the_value_that_its_target_has() {
 
 #[test]
 fn a_change_ends_when_its_secret_is_not_described_any_more() {
-    let place = Place::new();
+    let place = Fixture::new();
     let path = place.workspace.generated.join("shop/.env");
     // The second is on a target that the cluster does not have.
     for (on, name) in [(" --on hosts", "GONE"), (" --on k3s", APP)] {
@@ -488,7 +495,7 @@ fn a_change_ends_when_its_secret_is_not_described_any_more() {
 
 #[test]
 fn a_store_that_was_edited_during_the_question_is_left_alone() {
-    let place = Place::new();
+    let place = Fixture::new();
     let text = place.read(OWN) + "# mine\n";
     let edit = || -> Result<bool, Failure> {
         fs::write(place.workspace.generated.join("shop").join(OWN), &text)?;
@@ -500,23 +507,23 @@ fn a_store_that_was_edited_during_the_question_is_left_alone() {
 
 #[test]
 fn a_host_with_other_secrets_is_brought_up_to_date_first() {
-    let mut place = Place::new();
+    let mut place = Fixture::new();
     place.secrets = Some("others");
     let Err(Failure::Machine(why)) = place.rotate(&[APP], On::Hosts) else {
         panic!("a member would get two new values");
     };
-    let says = "node-1 does not have the current files and secrets";
-    assert!(why.contains(says), "{why}");
+    let expected = "node-1 does not have the current files and secrets";
+    assert!(why.contains(expected), "{why}");
 }
 
 #[test]
 fn a_continued_change_starts_a_stopped_member_on_its_host_as_root() {
-    let mut place = Place::new();
+    let mut place = Fixture::new();
     place.fails = "nats-2 sh";
     let names = ["NATS_ROUTE_PASSWORD"];
     place.rotate(&names, On::Hosts).unwrap_err();
     place.fails = "nothing";
-    place.is_ill("nats-1", "created\tCreated");
+    place.set_unhealthy("nats-1", "created\tCreated");
     place.rotate(&names, On::Hosts).unwrap();
     let (started, _) = &place.lines()[1];
     assert!(
@@ -527,7 +534,7 @@ fn a_continued_change_starts_a_stopped_member_on_its_host_as_root() {
 
 #[test]
 fn a_rotation_on_hosts_holds_their_lock_and_checks_between_two_members() {
-    let place = Place::new();
+    let place = Fixture::new();
     let store = place.read(".env");
     fs::write(place.root().join("locked"), "ada on laptop (process 1)").unwrap();
     let why = format!("{:?}", place.rotate(&[APP], On::Hosts).unwrap_err());
@@ -556,7 +563,7 @@ fn a_rotation_on_hosts_holds_their_lock_and_checks_between_two_members() {
 
 #[test]
 fn files_in_a_home_folder_are_moved_by_a_rollout_first() {
-    let mut place = Place::new();
+    let mut place = Fixture::new();
     place.folder = "/home/admin/shop";
     let store = place.read(".env");
     let why = format!("{:?}", place.rotate(&[APP], On::Hosts).unwrap_err());
@@ -567,7 +574,7 @@ fn files_in_a_home_folder_are_moved_by_a_rollout_first() {
 /// The host would get every other value of this clone too.
 #[test]
 fn a_clone_without_copies_for_hosts_changes_nothing_there() {
-    let place = Place::new();
+    let place = Fixture::new();
     fs::remove_dir_all(place.workspace.generated.join("shop/hosts")).unwrap();
     let why = format!("{:?}", place.rotate(&[APP], On::Hosts).unwrap_err());
     assert!(why.contains("`cargo xtask secrets fetch shop`"), "{why}");
@@ -576,7 +583,7 @@ fn a_clone_without_copies_for_hosts_changes_nothing_there() {
 
 #[test]
 fn values_are_in_the_input_and_in_no_line() {
-    let place = Place::new();
+    let place = Fixture::new();
     let route = |text: String| parse(&text).0["NATS_ROUTE_PASSWORD"].0.clone();
     let old = route(place.read(".env"));
     place.rotate(&["NATS_ROUTE_PASSWORD"], On::Hosts).unwrap();
@@ -615,7 +622,7 @@ fn values_are_in_the_input_and_in_no_line() {
 
 #[test]
 fn a_value_in_the_output_of_a_member_is_not_shown() {
-    let mut place = Place::new();
+    let mut place = Fixture::new();
     place.fails = "route.sh";
     let Err(Failure::Machine(why)) = place.rotate(&["NATS_ROUTE_PASSWORD"], On::Local) else {
         panic!("nats-1 has failed");
@@ -625,7 +632,7 @@ fn a_value_in_the_output_of_a_member_is_not_shown() {
 
 #[test]
 fn a_value_written_by_hand_is_rolled_out() {
-    let place = Place::new();
+    let place = Fixture::new();
     let old = place.value(OWN);
     let text = place.read(OWN).replace(&old, "a-password-of-my-own");
     fs::write(place.workspace.generated.join("shop").join(OWN), text).unwrap();
@@ -638,9 +645,9 @@ fn a_value_written_by_hand_is_rolled_out() {
 
 #[test]
 fn a_member_that_is_down_is_a_refusal_before_anything_changes() {
-    let place = Place::new();
+    let place = Fixture::new();
     let store = place.read(OWN);
-    place.is_ill("nats-3", "exited\tExited (1) now");
+    place.set_unhealthy("nats-3", "exited\tExited (1) now");
     let Err(Failure::Machine(why)) = place.rotate(&[APP], On::Local) else {
         panic!("nats-3 is down");
     };
@@ -653,7 +660,7 @@ fn a_member_that_is_down_is_a_refusal_before_anything_changes() {
 
 #[test]
 fn a_name_that_is_not_known_is_compared_with_the_others() {
-    let place = Place::new();
+    let place = Fixture::new();
     let Err(Failure::Usage(why)) = place.rotate(&["NATS_AP_PASSWORD"], On::Local) else {
         panic!("there is no such secret");
     };
@@ -662,7 +669,7 @@ fn a_name_that_is_not_known_is_compared_with_the_others() {
 
 #[test]
 fn a_local_rotation_that_an_earlier_release_began_is_resumed() {
-    let place = Place::new();
+    let place = Fixture::new();
     let folder = place.workspace.generated.join("shop");
     fs::remove_file(folder.join(OWN)).unwrap();
     let (old, new) = (place.value("local/.env"), "the-new-local-password");
@@ -692,7 +699,7 @@ fn a_rotation_that_a_release_left_half_way_is_finished() {
             vec!["hosts/node-1", "hosts/node-2", "hosts/node-3"],
         ),
     ] {
-        let place = Place::new();
+        let place = Fixture::new();
         let folder = place.workspace.generated.join("shop");
         let (old, new) = (place.value(store), "the-new-password-of-app");
         let finished = place.read(store).replace(&old, new);

@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use super::{ids, lines, minimal, object, running};
 use crate::observe::drift::Survey;
 use crate::observe::facts::HostFacts;
-use crate::observe::nodes::{Cluster, Joined};
+use crate::observe::nodes::{Cluster, JoinedNode};
 use crate::planner::kubernetes::images;
 use crate::planner::kubernetes::nodes::spread_dns;
 use crate::planner::kubernetes::nodes::{self, Nodes};
@@ -46,7 +46,7 @@ impl Site {
         let release = K3s::release(site.plan());
         for node in K3s::nodes(site.plan()) {
             site.host(&node.host).k3s = format!("k3s version {release} (0)");
-            let joined = Joined {
+            let joined = JoinedNode {
                 address: node.address.to_string(),
                 is_server: true,
                 is_ready: true,
@@ -65,7 +65,7 @@ impl Site {
         self.hosts.get_mut(host).unwrap()
     }
 
-    fn node(&mut self, host: &str) -> &mut Joined {
+    fn node(&mut self, host: &str) -> &mut JoinedNode {
         self.cluster.nodes.entry(host.to_owned()).or_default()
     }
 
@@ -154,14 +154,14 @@ fn the_next_host_restarts_once_the_pods_of_this_one_are_ready_again() {
             "status": {"conditions": [{"type": "Ready", "status": ready}]},
         })
     };
-    let there = vec![
+    let live_objects = vec![
         pod("pg-1", "node-1", "StatefulSet", "True"),
         pod("broken-1", "node-1", "StatefulSet", "False"),
         pod("task", "node-1", "Job", "True"),
         pod("pg-2", "node-2", "StatefulSet", "True"),
     ];
     let survey = Survey {
-        there,
+        live_objects,
         ..Survey::default()
     };
     let lines = lines(&site.set_up_with(&survey));
@@ -196,7 +196,7 @@ fn a_replaced_first_server_is_forgotten_and_joins_the_others() {
 #[test]
 fn a_server_leaves_etcd_before_it_stops() {
     let site = Site::started();
-    let lines = lines(&[nodes::leaves(site.plan(), "node-3", true)]);
+    let lines = lines(&[nodes::remove_node(site.plan(), "node-3", true)]);
     let order = ["rm -f /etc/rancher", "node node-3", "disable --now"].map(|text| lines.find(text));
     assert!(order[0].is_some() && order.is_sorted(), "{lines}");
 }
@@ -207,7 +207,7 @@ fn what_nodes_would_not_survive_is_refused() {
         let mut site = Site::started();
         change(&mut site);
         let mut found = kubernetes::of_nodes(site.plan(), &site.hosts, &site.cluster, leaving);
-        let strangers = kubernetes::of_strangers(&site.hosts, &site.cluster, leaving);
+        let strangers = kubernetes::unknown_nodes(&site.hosts, &site.cluster, leaving);
         found.extend(strangers.iter().map(ToString::to_string));
         found.join("\n")
     };
@@ -252,7 +252,7 @@ fn what_data_would_not_survive_is_refused() {
     let mut survey = running(site.plan());
     assert_eq!(kubernetes::of_data(site.plan(), &survey), [""; 0]);
     object(&mut survey, "Pod", "redis-2")["spec"]["containers"][0]["image"] = json!("redis:99.0");
-    survey.there.push(json!({
+    survey.live_objects.push(json!({
         "metadata": {"name": "orders", "labels": {"app.kubernetes.io/managed-by": "lurus"}},
         "spec": {"volumeClaimTemplates": [{}]},
     }));
@@ -307,7 +307,7 @@ fn an_image_is_built_once_and_copied_again_only_for_another_dockerfile() {
         facts.images.push(image.clone());
     }
     assert_eq!(count(&site.images(&plan)), [0, 0, 0]);
-    plan.workloads[0].build.as_mut().unwrap().recipe += "RUN true\n";
+    plan.workloads[0].build.as_mut().unwrap().dockerfile += "RUN true\n";
     assert_eq!(count(&site.images(&plan)), [1, 3, 3]);
 
     site.host("node-1").machine = "aarch64".to_owned();

@@ -7,7 +7,7 @@ use lurus_spec::prelude::{
     Patroni, Prometheus, Receiver, Redis, RedisCluster, Streaming,
 };
 
-use super::super::hosts_down::can_spare;
+use super::super::hosts_down::is_skippable;
 use super::*;
 
 const HOSTS: [&str; 3] = ["node-1", "node-2", "node-3"];
@@ -66,7 +66,7 @@ fn without_node_1(describe: impl FnOnce(&mut Cluster)) -> String {
         text += &format!(
             "{}: can be spared: {}; transfer: {:?}; resized by a rollout: {}\n",
             group.name,
-            can_spare(group),
+            is_skippable(group),
             contract.transfer,
             contract.is_automatic()
         );

@@ -21,7 +21,7 @@ fn reworded(automation: &Automation) -> Automation {
 /// The IDs of the steps that are left, after every title has changed.
 fn resumed(plan: &Plan, journal: &Journal) -> Option<String> {
     let mut all = plan.automations();
-    let fitted = all.find_map(|(_, automation)| fitted(&reworded(automation), journal))?;
+    let fitted = all.find_map(|(_, automation)| match_journal(&reworded(automation), journal))?;
     let left = records(plan, &fitted).split_off(journal.done).into_iter();
     Some(Vec::from_iter(left.map(|step| step.id.replace(":pg", ""))).join(" "))
 }
@@ -37,7 +37,7 @@ fn every_procedure_resumes_with_other_titles() {
             ..Journal::default()
         };
         let today = reworded(automation);
-        assert_eq!(fitted(&today, &journal), Some(today));
+        assert_eq!(match_journal(&today, &journal), Some(today));
     }
 }
 
@@ -56,7 +56,7 @@ fn a_restore_of_an_earlier_release_goes_on_in_its_own_order() {
         );
         let mut all = plan.automations();
         let steps = all
-            .find_map(|(_, one)| fitted(one, &journal))
+            .find_map(|(_, one)| match_journal(one, &journal))
             .unwrap()
             .steps;
         assert!(
@@ -126,14 +126,14 @@ fn members_are_unfit_from_the_stop_to_the_last_overwrite() {
     let unfit = |mut journal: Journal| {
         Vec::from_iter((0..=10).filter(|&done| {
             journal.done = done;
-            leaves_members_unfit(plan, &journal)
+            leaves_members_inconsistent(plan, &journal)
         }))
     };
     let [mut journal, _] = released();
     assert_eq!(unfit(journal.clone()), [1, 2, 3, 4, 5, 6]);
 
     let mut all = plan.automations();
-    let restore = all.find_map(|(_, automation)| fitted(automation, &journal));
+    let restore = all.find_map(|(_, automation)| match_journal(automation, &journal));
     journal.steps.fill("unknown".to_owned());
     assert_eq!(unfit(journal.clone()), Vec::from_iter(0..10));
 
@@ -159,6 +159,9 @@ fn each_restore_of_0_5_resumes_with_other_titles() {
             steps: lines.collect(),
             ..Journal::default()
         };
-        assert!(fitted(&reworded(restore), &journal).is_some(), "{text}");
+        assert!(
+            match_journal(&reworded(restore), &journal).is_some(),
+            "{text}"
+        );
     }
 }

@@ -6,7 +6,7 @@ use lurus_spec::targets::Target as _;
 use lurus_spec::targets::hosts::{Hosts, quoted};
 
 use super::Builder;
-use crate::changes::phases::{Turn, Update};
+use crate::changes::phases::{Update, UpdateStep};
 use crate::planner::rollout::FactsByHost;
 use crate::step::{Action, Stage, Step};
 use crate::system::remote::Root;
@@ -18,7 +18,7 @@ impl Builder<'_> {
         let mut stage = Stage::default();
         for (workload, member) in plan
             .members()
-            .filter(|(own, _)| own.component == *component)
+            .filter(|(host_facts, _)| host_facts.component == *component)
         {
             let (Some(issuer), Some(facts)) = (
                 &workload.internal.issuer,
@@ -32,17 +32,17 @@ impl Builder<'_> {
             // Hosts that do not change are not among the facts.
             let peers = workload.members.iter().filter(|peer| {
                 let facts = self.hosts.get(peer.host.as_str());
-                facts.is_none_or(|own| !own.containers.is_empty())
+                facts.is_none_or(|host_facts| !host_facts.containers.is_empty())
                     && !self.planner.without.contains(&peer.host.to_string())
             });
             let mut sources = Vec::from_iter(peers.map(|peer| peer.host.as_str()));
             sources.sort_by_key(|host| *host != member.host.as_str());
-            let former = self
+            let previous = self
                 .observed
-                .former
+                .former_hosts
                 .iter()
                 .filter(|host| host.facts.is_ok());
-            sources.extend(former.map(|host| host.name()));
+            sources.extend(previous.map(|host| host.name()));
             if sources.is_empty() {
                 continue;
             }
@@ -70,7 +70,7 @@ impl Builder<'_> {
             let is_due = restarted.contains(&workload.component)
                 && self.hosts.contains_key(member.host.as_str());
             let line = Hosts
-                .asks(self.plan, member, &issuer.order)
+                .query_command(self.plan, member, &issuer.order)
                 .filter(|_| is_due)?;
             Some(Step::new(
                 Action::OrderCertificates(member.name.to_string()),
@@ -86,13 +86,13 @@ impl Builder<'_> {
 pub(crate) fn share_certificates(
     plan: &Plan,
     hosts: &FactsByHost<'_>,
-    turns: &[Turn<'_>],
+    batches: &[UpdateStep<'_>],
 ) -> Stage {
     let mut lines = Vec::new();
     for workload in &plan.workloads {
-        let has_ordered = turns
+        let has_ordered = batches
             .iter()
-            .any(|turn| turn.is(Update::Restart, &workload.component));
+            .any(|batch| batch.is(Update::Restart, &workload.component));
         let edges = workload.members.iter().map(|member| member.host.as_str());
         let edges = edges.filter(|host| hosts.contains_key(host));
         for name in workload
@@ -114,7 +114,7 @@ pub(crate) fn share_certificates(
             }
         }
     }
-    Stage::alone(Action::ShareCertificates, lines)
+    Stage::single_step(Action::ShareCertificates, lines)
 }
 
 /// The line that passes the first valid certificate of `sources` to a word of `issued.sh` on a host.
@@ -126,7 +126,7 @@ fn copy(plan: &Plan, name: &Name, sources: &[&str], to: &str, word: &str) -> Str
             &[word, &folder, Issuer::FILE, Content::CHAIN, Content::KEY],
         )
     };
-    let mut words = vec!["fed_by_first".to_owned(), on(to, word)];
-    words.extend(sources.iter().map(|host| on(host, "read")));
-    quoted(&Vec::from_iter(words.iter().map(String::as_str)))
+    let mut args = vec!["fed_by_first".to_owned(), on(to, word)];
+    args.extend(sources.iter().map(|host| on(host, "read")));
+    quoted(&Vec::from_iter(args.iter().map(String::as_str)))
 }

@@ -6,7 +6,7 @@ use lurus_spec::literal::Name;
 use lurus_spec::plan::StartStep;
 
 use super::Builder;
-use crate::changes::phases::Turn;
+use crate::changes::phases::UpdateStep;
 use crate::step::{Action, Stage, Step};
 
 /// How many components start together. sshd allows ten sessions on a connection.
@@ -22,7 +22,7 @@ impl Builder<'_> {
     }
 
     /// Does these starts, each after those of the components that it needs.
-    pub(super) fn start_together(&mut self, starts: &[Turn<'_>]) {
+    pub(super) fn start_together(&mut self, starts: &[UpdateStep<'_>]) {
         let install = self.hosts.keys().filter_map(|host| {
             Some(Step::new(
                 Action::InstallFiles(host.to_string()),
@@ -43,7 +43,7 @@ impl Builder<'_> {
             let (before, mut merged) = (self.stages.len(), Vec::<Stage>::new());
             for component in wave {
                 for start in starts.iter().filter(|start| start.component == *component) {
-                    self.turn(start);
+                    self.add_batch(start);
                 }
                 let own = self
                     .stages

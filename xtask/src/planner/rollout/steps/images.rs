@@ -11,7 +11,7 @@ use crate::step::{Action, Stage, Step};
 
 /// An image with a Dockerfile.
 #[derive(Default)]
-struct Built<'d> {
+struct BuiltImage<'d> {
     /// Whether the Dockerfile has changed.
     is_new: bool,
     /// The hosts that need it, each with a member that does.
@@ -26,13 +26,13 @@ impl Builder<'_> {
         // By host and image, one member that has it.
         let mut pulled: BTreeMap<&str, BTreeMap<String, &str>> = BTreeMap::new();
         let mut loaded: BTreeMap<&str, BTreeSet<String>> = BTreeMap::new();
-        let mut built: BTreeMap<(String, &str), Built<'_>> = BTreeMap::new();
+        let mut built: BTreeMap<(String, &str), BuiltImage<'_>> = BTreeMap::new();
         let mut starting: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
-        for turn in self.turns() {
+        for turn in self.batches() {
             let rebuilds = turn.builds;
             for (host, members) in &turn.hosts {
                 let facts = self.hosts.get(host.as_str()).copied();
-                if facts.is_some_and(|facts| facts.has_engine) != had_engine {
+                if facts.is_some_and(|facts| facts.has_docker) != had_engine {
                     continue;
                 }
                 let architecture = facts.map_or("", HostFacts::architecture);
@@ -83,7 +83,7 @@ impl Builder<'_> {
         });
         let mut steps: Vec<Step> = loaded.chain(pulled).collect();
         let mut copies = Vec::new();
-        for ((image, architecture), Built { is_new, members }) in built {
+        for ((image, architecture), BuiltImage { is_new, members }) in built {
             let mut hosts = self.hosts.iter();
             let owner = hosts.find(|(_, facts)| {
                 !is_new && facts.architecture() == architecture && facts.has(&image)

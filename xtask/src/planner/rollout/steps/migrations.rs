@@ -6,21 +6,21 @@ use lurus_spec::targets::compose::ServiceKind;
 use lurus_spec::targets::hosts::Hosts;
 
 use super::Builder;
-use crate::backend::runtime::ready;
-use crate::changes::phases::Turn;
+use crate::backend::runtime::wait_ready;
+use crate::changes::phases::UpdateStep;
 use crate::planner::migration::{self, Migrations};
 use crate::planner::rollout::Planner;
 use crate::step::{Action, Stage};
 
 /// The migrations of the services whose instances all start, except on hosts that are down.
-pub(crate) fn due<'p>(planner: &Planner<'p>, turns: &[Turn<'_>]) -> Migrations<'p> {
+pub(crate) fn due<'p>(planner: &Planner<'p>, batches: &[UpdateStep<'_>]) -> Migrations<'p> {
     let starts = |member: &Member| {
-        let mut members = turns.iter().flat_map(Turn::members);
+        let mut members = batches.iter().flat_map(UpdateStep::members);
         members.any(|(_, name)| name == member.name.as_str())
     };
     Migrations::due(planner.plan, |workload| {
         let mut members = workload.members.iter();
-        !planner.skips_migrations && members.all(|one| starts(one) || planner.is_left_out(one))
+        !planner.skips_migrations && members.all(|one| starts(one) || planner.is_skipped(one))
     })
 }
 
@@ -29,11 +29,7 @@ impl Builder<'_> {
     pub(super) fn migrate(&mut self, component: &Name) {
         let (plan, planner) = (self.plan, self.planner);
         for workload in self.migrations.before(component) {
-            let Some(member) = workload
-                .members
-                .iter()
-                .find(|one| !planner.is_left_out(one))
-            else {
+            let Some(member) = workload.members.iter().find(|one| !planner.is_skipped(one)) else {
                 continue;
             };
             // A timer reads the files of its host, and these may be the new ones since a store has changed.
@@ -42,7 +38,7 @@ impl Builder<'_> {
                 .keys()
                 .filter(|host| self.runtime.has_installed(host));
             let hold = installed.filter_map(|host| Hosts::hold_timers(plan, workload, host));
-            let hold = Stage::alone(
+            let hold = Stage::single_step(
                 Action::HoldTimers(workload.name.to_string()),
                 hold.collect(),
             );
@@ -50,16 +46,17 @@ impl Builder<'_> {
 
             // Tasks create databases and users.
             let stores = plan.before_migration(workload).into_iter();
-            let tasks = stores.filter(|own| matches!(own.kind, Kind::Task { .. }));
+            let tasks =
+                stores.filter(|other_workload| matches!(other_workload.kind, Kind::Task { .. }));
             let tasks = tasks.flat_map(|task| &task.members).filter_map(|task| {
                 let (host, name) = (task.host.as_str(), task.name.as_str());
                 let mut started = self.started.get(host)?.iter();
-                ready(plan, host, &[name], &[ServiceKind::Task])
-                    .filter(|_| started.any(|own| own == name))
+                wait_ready(plan, host, &[name], &[ServiceKind::Task])
+                    .filter(|_| started.any(|other_workload| other_workload == name))
             });
             let run = Hosts::migrate(plan, workload, member.host.as_str());
             let run =
-                migration::diagnosed(&Hosts, plan, workload, run, |one| !planner.is_left_out(one));
+                migration::diagnosed(&Hosts, plan, workload, run, |one| !planner.is_skipped(one));
             let lines = tasks.chain(migration::guards(&Hosts, plan, workload));
             let stage = migration::stage(workload, lines.chain([run]).collect());
             self.stages.push(stage);

@@ -33,7 +33,7 @@ impl Case<'_> {
         &self,
         compiled: &Compiled,
         hosts: &[(&str, &HostFacts)],
-        turns: Vec<Turn<'_>>,
+        batches: Vec<UpdateStep<'_>>,
     ) -> Vec<Stage> {
         let names = |names: &[&str]| names.iter().map(ToString::to_string).collect();
         let planner = Planner {
@@ -41,7 +41,7 @@ impl Case<'_> {
             plan: &compiled.plans[Hosts.name()],
             images: &self.images,
             without: self.without,
-            patience: Some(7),
+            timeout: Some(7),
             skips_migrations: false,
             pass: &Pass::default(),
             secrets: &self.secrets,
@@ -59,13 +59,13 @@ impl Case<'_> {
             ..Observed::default()
         };
         let mut change = Change {
-            concerned: observed.hosts.keys().cloned().collect(),
+            affected_hosts: observed.hosts.keys().cloned().collect(),
             resumed: names(self.resumed),
             blank: names(self.blank),
             before: Record::parse(self.before),
             ..Change::default()
         };
-        change.work.turns = turns;
+        change.work.batches = batches;
         let roles = Roles {
             leaders: names(&[self.leader]),
             alerts: None,
@@ -81,10 +81,10 @@ impl Case<'_> {
 }
 
 /// The turn in which these members of one component restart.
-fn turn<'p>(compiled: &'p Compiled, members: &[&str]) -> Turn<'p> {
+fn restart_batch<'p>(compiled: &'p Compiled, members: &[&str]) -> UpdateStep<'p> {
     let plan = &compiled.plans[Hosts.name()];
     let (group, _) = plan.member(&members[0].parse().unwrap()).unwrap();
-    Turn::of(plan, &group.component, Update::Restart, |_, name| {
+    UpdateStep::of(plan, &group.component, Update::Restart, |_, name| {
         members.contains(&name)
     })
 }
@@ -95,7 +95,7 @@ fn facts(running: &[&str], image: &str) -> HostFacts {
         ObservedContainer::read(&format!("1\t{name}\trunning\tUp\t{image}\td\tf"))
     });
     HostFacts {
-        has_engine: true,
+        has_docker: true,
         machine: "x86_64".to_owned(),
         containers: made.collect(),
         ..HostFacts::default()
@@ -122,17 +122,18 @@ fn started(component: &str, running: &[&str], leader: &str) -> Vec<Vec<String>> 
 /// The same as stages. Members that are resumed have had their turn.
 fn staged(component: &str, running: &[&str], case: &Case<'_>) -> Vec<Stage> {
     let (plan, component) = (&minimal().plans[Hosts.name()], component.parse().unwrap());
-    let mut turn = Turn::of(plan, &component, Update::Restart, |_, _| true);
-    let hosts = Vec::from_iter(turn.hosts.iter().map(|(host, members)| {
+    let mut batch = UpdateStep::of(plan, &component, Update::Restart, |_, _| true);
+    let hosts = Vec::from_iter(batch.hosts.iter().map(|(host, members)| {
         let own = running
             .iter()
             .filter(|name| members.contains(&name.to_string()));
         (host.clone(), facts(&Vec::from_iter(own.copied()), "i"))
     }));
     let hosts = Vec::from_iter(hosts.iter().map(|(host, facts)| (host.as_str(), facts)));
-    turn.hosts
+    batch
+        .hosts
         .retain(|(_, members)| !case.resumed.contains(&members[0].as_str()));
-    case.stages(minimal(), &hosts, vec![turn])
+    case.stages(minimal(), &hosts, vec![batch])
 }
 
 /// Fails unless the lines of these stages have these texts in this order.
@@ -219,8 +220,12 @@ fn members_join_a_group_that_runs_one_after_the_other() {
         before: r#"component etcd on = "node-1""#,
         ..Case::default()
     };
-    let turns = vec![turn(minimal(), &["etcd-2", "etcd-3"])];
-    let stages = case.stages(minimal(), &[("node-2", &joined), ("node-3", &fresh)], turns);
+    let batches = vec![restart_batch(minimal(), &["etcd-2", "etcd-3"])];
+    let stages = case.stages(
+        minimal(),
+        &[("node-2", &joined), ("node-3", &fresh)],
+        batches,
+    );
     let steps = stages.iter().flat_map(|stage| &stage.steps);
     let joins: Vec<&Step> = steps
         .filter(|step| step.action.id().starts_with("join/"))
@@ -268,17 +273,17 @@ fn a_component_is_whole_before_its_next_member_changes() {
 fn images(is_new: bool, had_engine: bool, images: SavedImages) -> Vec<String> {
     let image = image(&minimal().plans[Hosts.name()]);
     let [first, other] = [facts(&["pg-1"], &image), facts(&[], "")].map(|facts| HostFacts {
-        has_engine: had_engine,
+        has_docker: had_engine,
         ..facts
     });
     let hosts = [("node-1", &first), ("node-2", &other), ("node-3", &other)];
-    let mut turn = turn(minimal(), &["pg-1", "pg-2", "pg-3"]);
-    turn.builds = is_new;
+    let mut batch = restart_batch(minimal(), &["pg-1", "pg-2", "pg-3"]);
+    batch.builds = is_new;
     let stages = Case {
         images,
         ..Case::default()
     }
-    .stages(minimal(), &hosts, vec![turn]);
+    .stages(minimal(), &hosts, vec![batch]);
     let lines = stages.into_iter().flat_map(|stage| stage.steps);
     let lines = lines.flat_map(|step| step.lines);
     let words = ["copied", "loaded", "rollout.sh build", "rollout.sh images"];
@@ -313,11 +318,11 @@ fn an_image_with_a_recipe_is_built_once() {
 
 #[test]
 fn a_member_whose_image_was_replaced_is_recreated_by_force() {
-    let (facts, turn) = (
+    let (facts, batch) = (
         facts(&["pg-1"], "sha256:a2b973892cf2"),
-        turn(minimal(), &["pg-1"]),
+        restart_batch(minimal(), &["pg-1"]),
     );
-    let stages = Case::default().stages(minimal(), &[("node-1", &facts)], vec![turn]);
+    let stages = Case::default().stages(minimal(), &[("node-1", &facts)], vec![batch]);
     in_order(&stages, &["--force-recreate pg-1"]);
 }
 
@@ -328,8 +333,8 @@ fn a_saved_image_comes_from_its_file() {
     let [arm, x86] =
         ["arm64", "amd64"].map(|name| crate::system::images::file_name(&image, "1f", name));
     let expected = noted(&format!("loaded IMAGE 1f {x86}"));
-    let kept = SavedImages::of([arm.into(), x86.into()]);
-    assert_eq!(images(false, true, kept), expected);
+    let saved_images = SavedImages::of([arm.into(), x86.into()]);
+    assert_eq!(images(false, true, saved_images), expected);
 }
 
 #[test]
@@ -383,9 +388,9 @@ fn with_services() -> Compiled {
 /// The IDs of the stages that restart these members of a cluster whose `web` has a migration.
 fn released_with_migration(members: &[&str], without: &[String]) -> Vec<String> {
     let (compiled, facts) = (with_services(), facts(members, "i"));
-    let turns = members
+    let batches = members
         .iter()
-        .map(|name| turn(&compiled, &[name]))
+        .map(|name| restart_batch(&compiled, &[name]))
         .collect();
     let [first, second] = ["node-1", "node-2"].map(|host| {
         let number = host.trim_start_matches("node");
@@ -399,7 +404,7 @@ fn released_with_migration(members: &[&str], without: &[String]) -> Vec<String> 
         without,
         ..Case::default()
     }
-    .stages(&compiled, &hosts, turns);
+    .stages(&compiled, &hosts, batches);
     let steps = stages.into_iter().flat_map(|stage| stage.steps);
     let steps = steps.map(|step| match step.lines.last() {
         Some(line) if line.contains("migrate-web.sh") => line[..10].to_owned(),
@@ -436,7 +441,11 @@ fn each_instance_is_set_up_also_if_an_interrupted_rollout_has_started_it() {
         ..Case::default()
     };
     let hosts = [("node-1", &facts), ("node-2", &facts)];
-    let stages = case.stages(&compiled, &hosts, vec![turn(&compiled, &["web-2"])]);
+    let stages = case.stages(
+        &compiled,
+        &hosts,
+        vec![restart_batch(&compiled, &["web-2"])],
+    );
     let steps = stages.into_iter().flat_map(|stage| stage.steps);
     let sets_up = |step: &Step| step.lines.concat().contains("create-owner");
     let ids = Vec::from_iter(steps.filter(sets_up).map(|step| step.action.id()));
@@ -455,8 +464,8 @@ fn a_resumed_rollout_waits_for_no_scheduled_task() {
             resumed: &[member.name.as_str()],
             ..Case::default()
         };
-        let turn = Turn::new(&workload.component, Update::Restart);
-        let stages = case.stages(&compiled, &hosts, vec![turn]);
+        let batch = UpdateStep::new(&workload.component, Update::Restart);
+        let stages = case.stages(&compiled, &hosts, vec![batch]);
         let mut steps = stages.iter().flat_map(|stage| &stage.steps);
         steps.any(|step| matches!(step.action, Action::Resume(_)))
     };
@@ -468,8 +477,8 @@ fn a_resumed_rollout_waits_for_no_scheduled_task() {
 fn only_the_migration_of_a_moving_database_asks_its_members_first() {
     let (compiled, facts) = (crate::fixture::moving_in(), facts(&[], "i"));
     for (service, asked) in [("shop", 3), ("blog", 0)] {
-        let turn = turn(&compiled, &[&format!("{service}-1")]);
-        let stages = Case::default().stages(&compiled, &[("node-1", &facts)], vec![turn]);
+        let batch = restart_batch(&compiled, &[&format!("{service}-1")]);
+        let stages = Case::default().stages(&compiled, &[("node-1", &facts)], vec![batch]);
         let steps = stages.iter().flat_map(|stage| &stage.steps);
         let lines: String = steps.map(|step| step.lines.concat()).collect();
         let (before, _) = lines.rsplit_once(&format!("migrate-{service}.sh")).unwrap();
@@ -489,9 +498,9 @@ fn an_image_is_copied_only_between_hosts_of_one_architecture() {
     };
     let hosts = [("node-1", &x86), ("node-2", &arm), ("node-3", &arm)];
     for (rebuilds, build) in [(false, "images pg-2"), (true, "build pg-2")] {
-        let mut turn = Turn::of(plan, &pg, Update::Restart, |_, _| true);
-        turn.builds = rebuilds;
-        let stages = Case::default().stages(compiled, &hosts, vec![turn]);
+        let mut batch = UpdateStep::of(plan, &pg, Update::Restart, |_, _| true);
+        batch.builds = rebuilds;
+        let stages = Case::default().stages(compiled, &hosts, vec![batch]);
         in_order(&stages, &[build, &format!("copied {image} node-2 node-3")]);
         let mut steps = stages.iter().flat_map(|stage| &stage.steps);
         assert!(!steps.any(|step| step.action.id().starts_with("copy-image/node-1/")));

@@ -23,7 +23,7 @@ impl Component for Signer {
         let meta = &self.meta;
         let signers = Group::new(meta.name.value.clone(), place(meta, site, MEMORY, &[]));
         let survival = self.threshold.iter().map(|threshold| Survival {
-            at_least: threshold.value as usize,
+            minimum: threshold.value as usize,
             ..Survival::any("enough signers", signers.member_names())
         });
         Declaration {

@@ -19,10 +19,10 @@ pub(in crate::product) struct Risk {
     pub(in crate::product) is_error: bool,
     /// The parameters, with commas between them.
     names: &'static str,
-    /// The values, in the notation that [`fits`] reads.
+    /// The values, in the notation that [`matches_range`] reads.
     values: &'static str,
     /// Where they hurt.
-    place: Place,
+    applies_to: Applicability,
     /// What happens, with `{}` for the name of the component.
     pub(in crate::product) title: &'static str,
     /// What to type.
@@ -31,7 +31,7 @@ pub(in crate::product) struct Risk {
 
 /// What is true of servers for which some values hurt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::product) enum Place {
+pub(in crate::product) enum Applicability {
     Everywhere,
     /// They elect their primary.
     Elected,
@@ -62,16 +62,16 @@ impl Risk {
             is_error: level == "error",
             names,
             values,
-            place: match place {
-                "-" => Place::Everywhere,
-                "elected" => Place::Elected,
-                "synchronous" => Place::Synchronous,
-                "declared" => Place::Declared,
-                "citus" => Place::Citus,
-                "image" => Place::KnownImage,
-                "uncertified" => Place::Uncertified,
-                "encrypted" => Place::Encrypted,
-                "real" => Place::Production,
+            applies_to: match place {
+                "-" => Applicability::Everywhere,
+                "elected" => Applicability::Elected,
+                "synchronous" => Applicability::Synchronous,
+                "declared" => Applicability::Declared,
+                "citus" => Applicability::Citus,
+                "image" => Applicability::KnownImage,
+                "uncertified" => Applicability::Uncertified,
+                "encrypted" => Applicability::Encrypted,
+                "real" => Applicability::Production,
                 _ => return None,
             },
             title,
@@ -84,19 +84,19 @@ impl Risk {
 pub(in crate::product) fn risk(
     name: &str,
     value: &str,
-    is: impl Fn(Place) -> bool,
+    is: impl Fn(Applicability) -> bool,
 ) -> Option<&'static Risk> {
     let known = find_any(name)?;
     RISKS.iter().find(|risk| {
         let mut names = risk.names.split(',');
         names.any(|name| name == known.name)
-            && (risk.place == Place::Everywhere || is(risk.place))
-            && fits(risk.values, known, value)
+            && (risk.applies_to == Applicability::Everywhere || is(risk.applies_to))
+            && matches_range(risk.values, known, value)
     })
 }
 
 /// Whether a value is one of these: `off|local`, `<32MB`, `>0`, or `1s..5min` without the last one. After `!`, it is any other text.
-fn fits(values: &str, known: &Parameter, value: &str) -> bool {
+fn matches_range(values: &str, known: &Parameter, value: &str) -> bool {
     if let Some(fine) = values.strip_prefix('!') {
         let mut fine = fine.split('|');
         return !value.is_empty() && !fine.any(|word| word.eq_ignore_ascii_case(value));
@@ -147,8 +147,8 @@ mod tests {
     use super::*;
 
     /// What is true of members of Patroni with their default options.
-    fn usual(place: Place) -> bool {
-        !matches!(place, Place::Citus | Place::Declared)
+    fn usual(place: Applicability) -> bool {
+        !matches!(place, Applicability::Citus | Applicability::Declared)
     }
 
     #[test]

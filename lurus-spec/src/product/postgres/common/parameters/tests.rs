@@ -6,7 +6,7 @@ fn known(name: &str, major: u64) -> &'static Parameter {
 }
 
 /// A parameter of a major version, values that a server of it took with `ALTER SYSTEM`, and values that it refused.
-const TRIED: &[(u64, &str, &str, &str)] = &[
+const SAMPLES: &[(u64, &str, &str, &str)] = &[
     (
         17,
         "work_mem",
@@ -94,7 +94,7 @@ const TRIED: &[(u64, &str, &str, &str)] = &[
 
 #[test]
 fn values_are_judged_as_the_server_does() {
-    for (major, name, taken, refused) in TRIED {
+    for (major, name, taken, refused) in SAMPLES {
         for value in taken.split('|') {
             assert_eq!(known(name, *major).check(value), Ok(()), "{name}");
         }
@@ -223,8 +223,8 @@ fn the_bounds_of_every_number_fit() {
         let is_number = matches!(parameter.kind, Kind::Integer | Kind::Real);
         if is_number && parameter.context != Context::Internal {
             for bound in [parameter.smallest, parameter.largest] {
-                let shown = parameter.shown(bound);
-                assert_eq!(parameter.check(&shown), Ok(()), "{parameter:?}");
+                let display = parameter.format_value(bound);
+                assert_eq!(parameter.check(&display), Ok(()), "{parameter:?}");
             }
         }
     }

@@ -2,7 +2,7 @@
 
 use crate::component::{Check, Declaration, Rule, View};
 use crate::model::ImagePin;
-use crate::product::postgres::common::image::{FROM, OWN, POSTGRES, after};
+use crate::product::postgres::common::image::{FROM, POSTGRES, TAG_PREFIX, after};
 use crate::product::postgres::patroni::Patroni;
 use crate::report::Report;
 
@@ -20,7 +20,7 @@ To upgrade a running cluster, append its current version: `4.1.6-pg17-from16`. T
     check: Check::Described(tagged),
 };
 
-pub(in crate::product::postgres) const FORMER: Rule = Rule {
+pub(in crate::product::postgres) const PREVIOUS_MAJOR: Rule = Rule {
     code: "L1416",
     ensures: "Ensure a Patroni image upgrades from an earlier PostgreSQL major version.",
     explain: r"`-from16` in the image tag names the current version of the data. The image then has that version's binaries too, and
@@ -28,10 +28,10 @@ runs `pg_upgrade` when you tell it to. PostgreSQL cannot downgrade data, and the
 
 To roll back an upgrade, use the same image: `python3 /etc/patroni/major.py back`. Keep the tag as it is until then.",
     source: "PostgreSQL, pg_upgrade: it does not write data of an earlier version",
-    check: Check::Described(former),
+    check: Check::Described(check_previous_major),
 };
 
-pub(in crate::product::postgres) const SPOKEN: Rule = Rule {
+pub(in crate::product::postgres) const COMPATIBLE: Rule = Rule {
     code: "L1417",
     ensures: "Ensure Patroni and the exporter support the PostgreSQL major version.",
     explain: r"A new major version renames settings and views. An older Patroni leaves out settings that it does not know, and does not
@@ -40,44 +40,44 @@ alerts stay silent.
 
 Pin the release that the finding names, or a later one, before you upgrade PostgreSQL.",
     source: "Patroni release notes of 4.0.0 and 4.0.7; changelog of postgres_exporter, 0.17.0",
-    check: Check::Described(spoken),
+    check: Check::Described(check_compatible),
 };
 
 /// A release from which on a program knows a major version.
-struct Speaker {
+struct CompatibleRelease {
     major: u64,
     /// Its image in the inventory.
     image: &'static str,
     /// The first release that does.
     since: &'static [u64],
     /// The same, as it is written in a tag.
-    written: &'static str,
+    tag: &'static str,
 }
 
 /// The newest major version first.
-const SPEAKERS: [Speaker; 3] = [
-    Speaker {
+const SPEAKERS: [CompatibleRelease; 3] = [
+    CompatibleRelease {
         major: 18,
         image: POSTGRES.built,
         since: &[4, 0, 7],
-        written: "4.0.7",
+        tag: "4.0.7",
     },
-    Speaker {
+    CompatibleRelease {
         major: 17,
         image: POSTGRES.built,
         since: &[4, 0, 0],
-        written: "4.0.0",
+        tag: "4.0.0",
     },
-    Speaker {
+    CompatibleRelease {
         major: 17,
         image: "postgres-exporter",
         since: &[0, 17, 0],
-        written: "v0.17.0",
+        tag: "v0.17.0",
     },
 ];
 
 /// A component whose image is built, with what it is built on.
-struct Built<'v> {
+struct BuiltImage<'v> {
     patroni: &'v Patroni,
     declaration: &'v Declaration,
     image: &'v ImagePin,
@@ -87,13 +87,13 @@ struct Built<'v> {
 }
 
 /// Another rule reports images that are not pinned, and versions that are not supported.
-fn built<'v>(view: &'v View<'_>) -> Vec<Built<'v>> {
+fn built<'v>(view: &'v View<'_>) -> Vec<BuiltImage<'v>> {
     let inventory = view.site.inventory;
     let all = view.all::<Patroni>();
     let all = all.filter(|(patroni, _)| patroni.meta.image.is_none());
     let all = all.filter_map(|(patroni, declaration)| {
         let below = inventory.image(POSTGRES.image)?;
-        Some(Built {
+        Some(BuiltImage {
             patroni,
             declaration,
             image: inventory.image(POSTGRES.built)?,
@@ -105,7 +105,7 @@ fn built<'v>(view: &'v View<'_>) -> Vec<Built<'v>> {
 }
 
 fn tagged(view: &View<'_>, report: &mut Report) {
-    for Built {
+    for BuiltImage {
         patroni,
         image,
         below,
@@ -114,23 +114,25 @@ fn tagged(view: &View<'_>, report: &mut Report) {
     } in built(view)
     {
         let name = &patroni.meta.name.value;
-        let (title, here, help) = match after(&image.image, OWN) {
+        let (title, here, help) = match after(&image.image, TAG_PREFIX) {
             Some(named) if named < major => (
                 format!("the image of `{name}` has PostgreSQL {major}, and its tag says {named}"),
                 format!("says PostgreSQL {named}"),
                 format!(
-                    "write `{OWN}{major}{FROM}{named}` in place of `{OWN}{named}`: members then keep running the old version until you start the upgrade"
+                    "write `{TAG_PREFIX}{major}{FROM}{named}` in place of `{TAG_PREFIX}{named}`: members then keep running the old version until you start the upgrade"
                 ),
             ),
             Some(named) if named > major => (
                 format!("the image of `{name}` has PostgreSQL {major}, and its tag says {named}"),
                 format!("says PostgreSQL {named}"),
-                format!("write an image with PostgreSQL {named}, or `{OWN}{major}`"),
+                format!("write an image with PostgreSQL {named}, or `{TAG_PREFIX}{major}`"),
             ),
             None if major > 16 => (
                 format!("the image tag of `{name}` does not name PostgreSQL {major}"),
                 "names no PostgreSQL version".to_owned(),
-                format!("write `{OWN}{major}` into the tag, as in `4.1.6{OWN}{major}`"),
+                format!(
+                    "write `{TAG_PREFIX}{major}` into the tag, as in `4.1.6{TAG_PREFIX}{major}`"
+                ),
             ),
             Some(_) | None => continue,
         };
@@ -144,8 +146,8 @@ fn tagged(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn former(view: &View<'_>, report: &mut Report) {
-    for Built {
+fn check_previous_major(view: &View<'_>, report: &mut Report) {
+    for BuiltImage {
         patroni,
         image,
         major,
@@ -153,24 +155,24 @@ fn former(view: &View<'_>, report: &mut Report) {
     } in built(view)
     {
         let name = &patroni.meta.name.value;
-        let Some(former) = after(&image.image, FROM) else {
+        let Some(previous) = after(&image.image, FROM) else {
             continue;
         };
-        if former < major && (POSTGRES.major)(&[former]).is_some() {
+        if previous < major && (POSTGRES.major)(&[previous]).is_some() {
             continue;
         }
-        let help = match former > major {
+        let help = match previous > major {
             true => format!(
-                "keep PostgreSQL {former}; to roll back an upgrade, use the image of that upgrade"
+                "keep PostgreSQL {previous}; to roll back an upgrade, use the image of that upgrade"
             ),
             false => format!(
-                "write the current version of the data after `{FROM}`, or remove `{FROM}{former}`"
+                "write the current version of the data after `{FROM}`, or remove `{FROM}{previous}`"
             ),
         };
         report.push(
-            FORMER
+            PREVIOUS_MAJOR
                 .error(format!(
-                    "the data of `{name}` cannot be upgraded from PostgreSQL {former} to {major}"
+                    "the data of `{name}` cannot be upgraded from PostgreSQL {previous} to {major}"
                 ))
                 .primary(image.origin.clone(), "this tag asks for it")
                 .help(help),
@@ -178,8 +180,8 @@ fn former(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn spoken(view: &View<'_>, report: &mut Report) {
-    for Built {
+fn check_compatible(view: &View<'_>, report: &mut Report) {
+    for BuiltImage {
         declaration,
         image,
         below,
@@ -203,17 +205,14 @@ fn spoken(view: &View<'_>, report: &mut Report) {
             }
             let written = &pin.written;
             report.push(
-                SPOKEN
+                COMPATIBLE
                     .error(format!("{written} does not support PostgreSQL {major}"))
-                    .primary(
-                        pin.origin.clone(),
-                        format!("is older than {}", speaker.written),
-                    )
+                    .primary(pin.origin.clone(), format!("is older than {}", speaker.tag))
                     .secondary(below.origin.clone(), "the members run this version")
                     .help(format!(
                         "write `{}:{}` or a later release",
                         written.repository(),
-                        speaker.written
+                        speaker.tag
                     )),
             );
         }

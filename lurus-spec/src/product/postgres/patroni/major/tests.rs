@@ -1,7 +1,7 @@
 //! Tests of major versions.
 
 use crate::component::Cluster;
-use crate::fixture::{DATA, NODES, inventory_with, on_one_engine, plan};
+use crate::fixture::{DATA, NODES, inventory_with, on_single_host, plan};
 use crate::literal::Image;
 use crate::plan::{Plan, checked};
 use crate::product::etcd::Etcd;
@@ -19,7 +19,7 @@ fn planned(tag: &str, postgres: &str) -> Plan {
     let patroni = image(tag).to_string();
     let inventory = inventory_with(&[("patroni", patroni.as_str()), ("postgres", postgres)]);
     let cluster = Cluster::new("test", inventory).network(DATA).trusts(DATA);
-    let mut cluster = on_one_engine(cluster);
+    let mut cluster = on_single_host(cluster);
     let etcd = cluster.add(Etcd::new("etcd").on(NODES));
     let pg = cluster.add(Patroni::new("pg").on(NODES).etcd(&etcd));
     cluster.add(HaProxy::new("haproxy").on(NODES).postgres(&pg));
