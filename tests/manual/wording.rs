@@ -44,6 +44,24 @@ const RETIRED: [(&str, &str); 31] = [
     ("the pass", "the passphrase"),
 ];
 
+/// Each retired identifier, and what to write instead.
+const RETIRED_IDENTIFIERS: [(&str, &str); 14] = [
+    ("Alarm", "Alert"),
+    ("Drill", "LocalTest, or RestoreTest"),
+    ("Fate", "Policy, or Outcome"),
+    ("Keeper", "BackupRepository"),
+    ("LONGEST", "MAX_…, or …_TIMEOUT"),
+    ("MOST", "MAX_…"),
+    ("Mistake", "Error"),
+    ("PATIENCE", "TIMEOUT"),
+    ("PacketFilter", "Firewall, or Ruleset"),
+    ("Price", "Cost"),
+    ("Question", "Query"),
+    ("Recipe", "Dockerfile"),
+    ("Said", "Output, or Value"),
+    ("Vitals", "Health"),
+];
+
 /// Proper terms that contain a retired word.
 const ALLOWED: [&str; 2] = ["certificate authority", "certificate authorities"];
 
@@ -170,6 +188,25 @@ fn the_manual_and_the_template_have_no_retired_words() {
         "../xtask/lurus/template",
     ];
     assert_no_retired_words(files(&paths, &["md", "rs", "toml", "yml"]));
+}
+
+#[test]
+fn the_code_has_no_retired_identifiers() {
+    let sources = files(&["../lurus-macros", "../lurus-spec", "../xtask"], &["rs"]);
+    assert!(sources.len() > 500, "only {} files", sources.len());
+    let mut found = Vec::new();
+    for (path, source) in sources {
+        let lines = source.lines().filter_map(|line| line.split("//").next());
+        let code = lines.flat_map(|line| line.split('"').step_by(2));
+        let names = code.flat_map(|code| code.split(|c: char| !c.is_alphanumeric() && c != '_'));
+        let names = BTreeSet::from_iter(names);
+        for (name, instead) in RETIRED_IDENTIFIERS {
+            if names.contains(name) {
+                found.push(format!("{path}: `{name}` (write: {instead})"));
+            }
+        }
+    }
+    assert!(found.is_empty(), "retired names:\n{}", found.join("\n"));
 }
 
 #[test]
