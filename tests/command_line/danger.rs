@@ -248,7 +248,7 @@ fn members_that_remember_each_other_do_not_all_move_unasked() {
         .assert_prints("--> spec/minimal.toml:")
         .assert_prints("host node-1 address 10.5.1.11 on data → 10.0.1.11 on data")
         .assert_prints("minimal/hosts/node-3: etcd-3 (command, healthcheck): ")
-        .assert_prints("--peer-urls=http://10.5.1.13:2380,http://10.0.1.13:2380");
+        .assert_prints("--peer-urls=https://10.5.1.13:2382,https://10.0.1.13:2382");
     place
         .run("diff minimal --summary", 1)
         .assert_prints("  3  node-3, with everything on it\n")
