@@ -18,11 +18,11 @@ say() { printf -- '--- %s (after %d s)\n' "$*" "$SECONDS"; }
 
 # expect TEXT COMMAND...: the command prints this, however it ends.
 expect() {
-    local text=$1 said
+    local text=$1 printed
     shift
-    said=$("$@" 2>&1 </dev/null) || true
-    if [[ $said != *"$text"* ]]; then
-        printf '`%s` does not say "%s":\n%s\n' "$*" "$text" "$said" >&2
+    printed=$("$@" 2>&1 </dev/null) || true
+    if [[ $printed != *"$text"* ]]; then
+        printf '`%s` does not say "%s":\n%s\n' "$*" "$text" "$printed" >&2
         exit 1
     fi
 }

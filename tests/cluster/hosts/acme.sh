@@ -10,7 +10,7 @@ cd "$(dirname "$0")/../../.."
 scenarios=(fresh_hosts renewal_with_dead_host replaced_host refusing_ca from_provided behind_cdn named_like_the_site refused_edge)
 program=shop-edited package=tests/shop domain=shop.example.com pebble=ghcr.io/letsencrypt/pebble:2.10.0
 programs() { copy_programs shop shop-edited; }
-rolled_out() { says "rolled out:" lurus rollout shop --yes; }
+rolled_out() { expect_output "rolled out:" lurus rollout shop --yes; }
 
 records() { printf '%s\n' "ca.test 10.0.0.1" "$domain $*" >"$work/zone"; }
 use_dns() { on "$1" sh -c 'echo nameserver 10.0.0.1 >/etc/resolv.conf'; }
@@ -79,8 +79,8 @@ renewal_with_dead_host() {
     "$machines" kill node-2
     records 10.0.0.1{1,3}
     start_load 1 3
-    lurus status shop --on hosts | tee "$work/said" || true
-    [[ $(<"$work/said") == "unknown: node-2 does not answer"* ]] || fail "status does not begin with the dead host"
+    lurus status shop --on hosts | tee "$work/printed" || true
+    [[ $(<"$work/printed") == "unknown: node-2 does not answer"* ]] || fail "status does not begin with the dead host"
     eventually has_renewed 1 "$first"
     eventually has_renewed 3 "$third"
     stop_load 0
@@ -121,7 +121,7 @@ from_provided() {
     before=$(on node-1 docker inspect --format '{{.State.StartedAt}}' lurus-shop-edge-1-1)
     start_load 1 2 3
     describe VARIANT=acme
-    says "point its A records to the public addresses" lurus rollout shop --yes
+    expect_output "point its A records to the public addresses" lurus rollout shop --yes
     has_issued 0 || fail "the CA was asked although the DNS points elsewhere"
     records 10.0.0.1{1,2,3}
     for number in 1 2 3; do eventually request "$number" root; done
@@ -154,11 +154,11 @@ named_like_the_site() {
 
 refused_edge() {
     start_ca 86400 "$domain"
-    says "the order has failed" begins_again 2
+    expect_output "the order has failed" begins_again 2
     if request 2; then fail "a placeholder is trusted"; fi
     rolled_out
     request 2
-    says "nothing to do" lurus rollout shop --yes
+    expect_output "nothing to do" lurus rollout shop --yes
 }
 
 run_scenarios "$@"

@@ -49,8 +49,8 @@ without_failed_request() {
 
 # play_fails TEXT [ARGUMENT…]
 play_fails() {
-    if play "${@:2}" >"$work/said" 2>&1; then fail "the playbook has succeeded"; fi
-    grep -F -- "$1" "$work/said" || fail "the playbook does not say '$1': $(<"$work/said")"
+    if play "${@:2}" >"$work/printed" 2>&1; then fail "the playbook has succeeded"; fi
+    grep -F -- "$1" "$work/printed" || fail "the playbook does not say '$1': $(<"$work/printed")"
 }
 
 # has_effects ROUND SETTINGS
@@ -123,7 +123,7 @@ refused() {
 older_release() {
     for host in "${hosts[@]}"; do on "$host" mv $home.state/applied $home.state/hidden; done
     play_fails "this needs \`cargo xtask rollout shop\`"
-    if grep -F -- --site "$work/said"; then fail "the playbook advises a restore of serving hosts"; fi
+    if grep -F -- --site "$work/printed"; then fail "the playbook advises a restore of serving hosts"; fi
     for host in "${hosts[@]}"; do on "$host" mv $home.state/hidden $home.state/applied; done
 }
 
@@ -141,11 +141,11 @@ files_of_hosts() { for host in "${hosts[@]}"; do on "$host" sh -c "find $home $h
 check_beside_a_play() {
     on node-1 sh -c "mkdir $home.state/incoming.running $home.state/incoming.old && touch -d '2 days ago' $home.state/incoming.old"
     files_of_hosts >"$work/files"
-    says "would change: edge-1 reloads its configuration" play --check
+    expect_output "would change: edge-1 reloads its configuration" play --check
     for change in "pg-1 restarts" "web-1 restarts" "web is migrated"; do
-        grep -qF "would change: $change" "$work/said" || fail "--check does not say that $change"
+        grep -qF "would change: $change" "$work/printed" || fail "--check does not say that $change"
     done
-    if grep -F "would change: etcd" "$work/said"; then fail "--check names a member that stays"; fi
+    if grep -F "would change: etcd" "$work/printed"; then fail "--check names a member that stays"; fi
     files_of_hosts | diff "$work/files" - || fail "--check has changed files"
 }
 
@@ -161,10 +161,10 @@ six_changes() {
 
 second_run() {
     containers >"$work/containers"
-    says "PLAY RECAP" play
-    if grep 'changed=[1-9]' "$work/said"; then fail "the second run has changed something"; fi
+    expect_output "PLAY RECAP" play
+    if grep 'changed=[1-9]' "$work/printed"; then fail "the second run has changed something"; fi
     containers | diff "$work/containers" - || fail "the second run has restarted members"
-    says "nothing to do" lurus rollout shop
+    expect_output "nothing to do" lurus rollout shop
 }
 
 sql() { on "node-$1" docker exec "lurus-shop-pg-$1-1" psql -XAtc "$2"; }
@@ -194,7 +194,7 @@ stale_clone() {
     branch=$(git -C "$work" symbolic-ref --short HEAD)
     git -C "$work" checkout --quiet HEAD~
     play_fails "this checkout does not contain it"
-    says "would change" play --check -e roll_back=true
+    expect_output "would change" play --check -e roll_back=true
     LIMIT=150 refuses "which this checkout does not contain" lurus rollout shop --yes
     git -C "$work" checkout --quiet "$branch"
 }
@@ -231,7 +231,7 @@ failures() {
     refuses "web-1 runs its former release again" apply_by_rsync 20
     describe BROKEN=setup
     refuses "web-1 runs its former release again" apply_by_rsync 20
-    grep -qF "no owner" "$work/said" || fail "apply.sh does not show why the setup fails"
+    grep -qF "no owner" "$work/printed" || fail "apply.sh does not show why the setup fails"
     describe BROKEN=
     apply_by_rsync 300
     eventually is_clean
@@ -250,8 +250,8 @@ copied_by_rsync() {
     for host in "${hosts[@]}"; do copy_in_place "$host"; done
     [ "$(get 1 /admin2)" = 200 ] || fail "rsync has broken the edge"
     refuses "edge-1 on node-1 was not told to load its new nginx.conf" is_clean
-    grep -qF "the migration of web has not run" "$work/said" || fail "status does not miss the migration"
-    without_failed_request says "rolled out:" lurus rollout shop --yes
+    grep -qF "the migration of web has not run" "$work/printed" || fail "status does not miss the migration"
+    without_failed_request expect_output "rolled out:" lurus rollout shop --yes
     has_effects 2 "7MB 160"
     [ "$(on node-1 cat $home/provided/web/served.pem)" = "$certificate" ] || fail "the certificate is lost"
     eventually is_clean

@@ -25,7 +25,7 @@ colleague_changes_cache() {
     describe CACHE_MEMORY=200MiB
     as_colleague git -C "$work/clone" pull --quiet
     [ "$(stat --format %a "$work/clone/generated/$1/hosts/$2/$file")" = 600 ] || fail "the colleague's umask has no effect"
-    says "rolled out:" colleague rollout "$1" --yes
+    expect_output "rolled out:" colleague rollout "$1" --yes
     on "$2" grep -qx "maxmemory $((200 << 20))" "/opt/lurus/$1/$file" || fail "the change has not reached $2"
     has_right_modes "$1" "$2"
 }

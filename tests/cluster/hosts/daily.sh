@@ -15,9 +15,9 @@ tunnel_to() {
 
 daily_work() {
     local number before status=0
-    lurus logs shop pg --lines 2 >"$work/said"
+    lurus logs shop pg --lines 2 >"$work/printed"
     for number in 1 2 3; do
-        grep -q "^pg-$number | ." "$work/said" || fail "logs has no line of pg-$number"
+        grep -q "^pg-$number | ." "$work/printed" || fail "logs has no line of pg-$number"
     done
     # shellcheck disable=SC2016
     [ "$(lurus exec shop web -- sh -c 'cat; echo "${REDIS_URL%%:*} $1"' sh "it's" <<<input)" = $'input\nrediss it\'s' ] ||
@@ -26,14 +26,14 @@ daily_work() {
     [ "$status" = 7 ] || fail "exec ends with $status, not with the code of its command"
     [ "$(lurus exec shop cache <<<ping)" = PONG ] || fail "the console of the cache is not logged in"
     [ "$(lurus psql shop -- -At <<<'SELECT current_database(), pg_is_in_recovery()')" = 'app|f' ] || fail "psql is not on the primary"
-    says "nothing was changed" lurus secrets rotate shop PG_APP_PASSWORD --on hosts --plan
-    says "most time in total" lurus queries shop
+    expect_output "nothing was changed" lurus secrets rotate shop PG_APP_PASSWORD --on hosts --plan
+    expect_output "most time in total" lurus queries shop
     tunnel_to prometheus 19090 curl --fail --silent --noproxy '*' http://127.0.0.1:19090/-/ready
     tunnel_to pg 15432 psql "host=127.0.0.1 port=15432 user=app password=$(sed -n 's/^PG_APP_PASSWORD=//p' "$work/generated/shop/.env")" -c 'SELECT 1'
 
     before=$(web 2 '{{.State.StartedAt}}')
-    says "switchover to another member" lurus restart shop pg --plan
-    says "restarted:" lurus restart shop web-2 --yes
+    expect_output "switchover to another member" lurus restart shop pg --plan
+    expect_output "restarted:" lurus restart shop web-2 --yes
     [ "$(web 2 '{{.State.StartedAt}}')" != "$before" ] || fail "web-2 has not restarted"
     serves 2
 }

@@ -17,7 +17,7 @@ optional=back_to_plain
 passes() {
     local how=$1 line
     shift
-    "$@" 2>&1 | tee "$work/said" | while IFS= read -r line; do
+    "$@" 2>&1 | tee "$work/printed" | while IFS= read -r line; do
         if [[ $line == pass:* ]]; then now "$how" "${line##*: }"; else printf '%s\n' "$line"; fi
     done
 }
@@ -60,16 +60,16 @@ plain_clients_refused() {
     lurus secrets stores >/dev/null
     if passes plain lurus rollout stores --yes; then fail "plain ports were closed on their clients"; fi
     for store in pgbouncer redis nats; do
-        grep -q "$store would refuse these clients.*10\.0\.9\.14" "$work/said" || fail "the plain client of $store is not named"
+        grep -q "$store would refuse these clients.*10\.0\.9\.14" "$work/printed" || fail "the plain client of $store is not named"
     done
-    if grep 'would refuse' "$work/said" | grep -E '10\.0\.9\.1[123]'; then fail "members speak plain to each other"; fi
+    if grep 'would refuse' "$work/printed" | grep -E '10\.0\.9\.1[123]'; then fail "members speak plain to each other"; fi
 }
 
 required() {
     writing tls
     now tls "clients change to TLS"
     passes tls lurus rollout stores --yes
-    says "nothing to do" lurus rollout stores
+    expect_output "nothing to do" lurus rollout stores
     for port in 5000 6432; do
         if sql "port=$port sslmode=disable" 'SELECT 1' 2>/dev/null; then fail "port $port serves a plain client"; fi
     done

@@ -29,8 +29,8 @@ new_hosts() {
 }
 
 first_rollout() {
-    says "rolled out:" lurus rollout minimal --yes
-    says "nothing to do" lurus rollout minimal --plan
+    expect_output "rolled out:" lurus rollout minimal --yes
+    expect_output "nothing to do" lurus rollout minimal --plan
 }
 
 # As the tutorial asks. Without one, RestoreTestOverdue fires after an hour.
@@ -72,17 +72,17 @@ edge() {
 
 has_owner() {
     local number
-    for number in 1 2 3; do says '"status":true' on "node-$number" curl --silent --show-error "http://10.0.0.1$number:3000/api/setup"; done
+    for number in 1 2 3; do expect_output '"status":true' on "node-$number" curl --silent --show-error "http://10.0.0.1$number:3000/api/setup"; done
 }
 
 pages() {
-    says 'data: [DONE]' edge ai.lurus.cn /v1/ --data '{}'
-    says 'billing: ok' edge ai.lurus.cn /v1/upstreams/
-    says '"success":true' edge api.lurus.cn /api/status
+    expect_output 'data: [DONE]' edge ai.lurus.cn /v1/ --data '{}'
+    expect_output 'billing: ok' edge ai.lurus.cn /v1/upstreams/
+    expect_output '"success":true' edge api.lurus.cn /api/status
     # E-mail codes are valid only at the instance that sent them.
     for _ in {1..8}; do edge api.lurus.cn /api/status >/dev/null; done
-    lurus logs minimal nginx --since 5m | grep -E '10\.0\.0\.1 "GET /api/status' | grep -oE 'upstream=\S+' | sort | uniq -c | tee "$work/said"
-    [ "$(wc -l <"$work/said")" = 1 ] || fail "a client does not stay with one instance of new-api"
+    lurus logs minimal nginx --since 5m | grep -E '10\.0\.0\.1 "GET /api/status' | grep -oE 'upstream=\S+' | sort | uniq -c | tee "$work/printed"
+    [ "$(wc -l <"$work/printed")" = 1 ] || fail "a client does not stay with one instance of new-api"
 }
 
 # Together they are larger than the memory in which Nginx would buffer them.

@@ -50,7 +50,7 @@ repositories() {
         here $name gen >/dev/null
         here $name diff --base HEAD --deny-dangers >/dev/null
     done
-    says "no findings" here db check
+    expect_output "no findings" here db check
 
     docker build --quiet --tag lurus-test/first-hour:1.0.0 --tag lurus-test/first-hour:1.4.2 - <<END
 FROM $(pinned web)
@@ -84,9 +84,9 @@ postgres_alone() {
     local began session
     "$machines" down
     "$machines" up --docker node-1=10.7.0.11 node-2=10.7.0.12 node-3=10.7.0.13
-    says never-deployed xtask db secrets db
+    expect_output never-deployed xtask db secrets db
     commit db "Describe production"
-    says "rolled out:" xtask db rollout db --yes
+    expect_output "rolled out:" xtask db rollout db --yes
     ask 'CREATE TABLE notes (id serial PRIMARY KEY)'
     # The worst case: the first address of the string, and the primary.
     [ "$(ask 'SELECT inet_server_addr()')" = 10.7.0.11 ] || xtask db switchover db pg --to pg-1 --yes
@@ -112,16 +112,16 @@ one_server() {
     "${laptop[@]}" tests/cluster/sequence/bucket.sh "$work/shop"
     xtask shop secrets shop
     commit shop "Describe production"
-    says "rolled out:" xtask shop rollout shop --yes
+    expect_output "rolled out:" xtask shop rollout shop --yes
     xtask shop backup shop
 
     xtask shop set-image web 1.4.2
     build shop
     xtask shop gen >/dev/null
     commit shop "Release 1.4.2"
-    says "rolled out:" xtask shop rollout shop --yes
-    says first-hour:1.4.2 on node-1 docker inspect --format '{{.Config.Image}}' lurus-shop-web-2-1
-    says ready "${laptop[@]}" curl --silent --show-error --fail --insecure --noproxy '*' --resolve first.example.com:443:10.0.0.21 https://first.example.com/ready
+    expect_output "rolled out:" xtask shop rollout shop --yes
+    expect_output first-hour:1.4.2 on node-1 docker inspect --format '{{.Config.Image}}' lurus-shop-web-2-1
+    expect_output ready "${laptop[@]}" curl --silent --show-error --fail --insecure --noproxy '*' --resolve first.example.com:443:10.0.0.21 https://first.example.com/ready
     [ -z "$(find "$work/shop/consent" -name '*.allow')" ] || fail "it has needed a consent"
 }
 

@@ -13,12 +13,12 @@ all_starts() {
 # The hosts have the last commit of `good_release`.
 checkout_behind() {
     local status=0
-    says "store 1 → 2" lurus history shop -n 1
+    expect_output "store 1 → 2" lurus history shop -n 1
     git -C "$work" switch --quiet --detach HEAD~
     (
         export STORE_IMAGE=$first_store
         refuses "git pull" lurus rollout shop --yes --anyway=uncommitted-files
-        says "store 2 → 1" lurus rollout shop --roll-back --plan
+        expect_output "store 2 → 1" lurus rollout shop --roll-back --plan
     ) || status=$?
     git -C "$work" switch --quiet -
     return "$status"
@@ -32,7 +32,7 @@ newer_compose() {
     on node-1 sh -ec 'mkdir -p /usr/local/lib/docker/cli-plugins; cd /usr/local/lib/docker/cli-plugins; cat >new; chmod +x new; mv new docker-compose' \
         <"$tools/bin/docker-compose"
     [ "$("${hashes[@]}")" != "$before" ] || fail "this Compose computes the same hashes"
-    says "nothing to do" lurus rollout shop
+    expect_output "nothing to do" lurus rollout shop
     if on node-1 sh /opt/lurus/shop/differences.sh | grep -e "not made from" -e "containers cannot"; then fail "node-1 reports drift"; fi
 }
 
@@ -53,7 +53,7 @@ crashing_release() {
     "${laptop[@]}" kill -TERM "$process"
     if wait "$rollout"; then fail "a cancelled rollout has succeeded"; fi
     for host in "${hosts[@]}"; do on "$host" test ! -e "$state/lock" || fail "a cancelled rollout has left its lock on $host"; done
-    says interrupted lurus history shop -n 1
+    expect_output interrupted lurus history shop -n 1
 
     rolled_out
     serves 1 2 3

@@ -126,9 +126,9 @@ each() {
 
 # eventually COMMAND…: repeats it until it succeeds. The limit only keeps a failure from hanging.
 eventually() {
-    local end=$((SECONDS + 400)) began=$SECONDS said
-    until said=$("$@" 2>&1); do
-        [ "$SECONDS" -lt "$end" ] || fail "\`$*\` does not succeed: $said"
+    local end=$((SECONDS + 400)) began=$SECONDS printed
+    until printed=$("$@" 2>&1); do
+        [ "$SECONDS" -lt "$end" ] || fail "\`$*\` does not succeed: $printed"
         # The checks of a `status` that timed out still run on the hosts. Repeating it at once would pile them up.
         sleep $((SECONDS - began < 60 ? 2 : 45))
         began=$SECONDS
@@ -142,18 +142,18 @@ is_ready() {
         ! grep -vE ' (Up [^(]*(\(healthy\))?|Exited \(0\).*)$' <<<"$states"
 }
 
-# says TEXT COMMAND…: the command succeeds, and prints the text.
-says() {
-    "${@:2}" 2>&1 | tee "$work/said"
-    grep -qF -- "$1" "$work/said" || fail "\`${*:2}\` does not say: $1"
+# expect_output TEXT COMMAND…: the command succeeds, and prints the text.
+expect_output() {
+    "${@:2}" 2>&1 | tee "$work/printed"
+    grep -qF -- "$1" "$work/printed" || fail "\`${*:2}\` does not say: $1"
 }
 
 # refuses TEXT COMMAND…: the command exits with 1, and prints the text.
 refuses() {
     local status=0
-    "${@:2}" 2>&1 | tee "$work/said" || status=$?
+    "${@:2}" 2>&1 | tee "$work/printed" || status=$?
     [ "$status" = 1 ] || fail "\`${*:2}\` exits with $status, not with 1"
-    grep -qF -- "$1" "$work/said" || fail "\`${*:2}\` does not say: $1"
+    grep -qF -- "$1" "$work/printed" || fail "\`${*:2}\` does not say: $1"
 }
 
 # etcd_members CLUSTER URL: the number of etcd members that are on the list and have started.

@@ -16,7 +16,7 @@ programs() { copy_programs shop shop-edited; }
 cluster=shop-staging
 folder=/opt/lurus/$cluster
 
-rolled_out() { says "rolled out:" lurus rollout $cluster --yes "$@"; }
+rolled_out() { expect_output "rolled out:" lurus rollout $cluster --yes "$@"; }
 
 new_host() {
     describe program=shop-edited
@@ -31,7 +31,7 @@ root_without_sudo() {
     refuses "install sudo" lurus rollout $cluster --yes
     local via=("$machines" laptop root)
     rolled_out
-    says "nothing to do" lurus rollout $cluster
+    expect_output "nothing to do" lurus rollout $cluster
     on staging mv /usr/bin/sudo.removed /usr/bin/sudo
 }
 
@@ -62,7 +62,7 @@ wrong_modes() {
     local settings=/etc/sysctl.d/60-lurus-$cluster.conf containers
     containers=$(on staging docker ps --quiet)
     on staging sh -ec "chmod -R go= $folder/config/cache-1/redis/redis.conf $folder/build $settings; chown admin $folder/.env"
-    says "repairs drift: wrong mode or owner" lurus rollout $cluster --yes
+    expect_output "repairs drift: wrong mode or owner" lurus rollout $cluster --yes
     has_right_modes $cluster staging
     [ "$(on staging stat --format %a "$settings")" = 644 ] || fail "a system file keeps its wrong mode"
     [ "$(on staging docker ps --quiet)" = "$containers" ] || fail "the repair has replaced containers"
@@ -70,7 +70,7 @@ wrong_modes() {
     on staging sh -ec "chmod -R go= $folder/config/cache-1; docker restart lurus-$cluster-cache-1-1"
     eventually on staging sh -c 'docker ps --quiet --filter status=restarting | grep .'
     rolled_out --anyway=unhealthy-member,health-check,outage,unknown-primary
-    says "nothing to do" lurus rollout $cluster
+    expect_output "nothing to do" lurus rollout $cluster
 }
 
 # The image that the host has built moves to a registry, which is down at first. tests/servers/pipeline has `images --push` itself.
@@ -100,9 +100,9 @@ pushed_image() {
     start_registry
     rolled_out
     stop_registry
-    says "@$digest" "${inspect[@]}" '{{.Config.Image}}'
-    says "before the pin" "${sql[@]}" 'TABLE kept' </dev/null
-    says "nothing to do" lurus rollout $cluster
+    expect_output "@$digest" "${inspect[@]}" '{{.Config.Image}}'
+    expect_output "before the pin" "${sql[@]}" 'TABLE kept' </dev/null
+    expect_output "nothing to do" lurus rollout $cluster
     lurus restart $cluster pg-1 --on hosts --yes --anyway=unhealthy-member,health-check,outage,unknown-primary,failed-switchover
     eventually lurus status $cluster --on hosts
 }

@@ -36,19 +36,19 @@ add_source() {
 
 switch_to_cluster() {
     order
-    eventually says "is ready to switch" move status
-    says "postgresql://app:PASSWORD@" move status
-    says "The cluster takes the writes" move switch
+    eventually expect_output "is ready to switch" move status
+    expect_output "postgresql://app:PASSWORD@" move status
+    expect_output "The cluster takes the writes" move switch
     if order; then fail "the source is not fenced"; fi
 }
 
 back_to_source() {
     local rows='SET TIME ZONE UTC; SELECT count(*), md5(string_agg(it::text, NULL ORDER BY id)) FROM orders AS it'
     in_cluster "INSERT INTO orders (customer, note) VALUES (4, '订单')"
-    eventually says 订单 in_source -c 'SELECT max(note) FROM orders'
-    says "The source takes the writes" move back
-    says '2002|' in_cluster "$rows"
-    grep -qxF "$(in_source -c "$rows")" "$work/said" || fail "the two sides differ"
+    eventually expect_output 订单 in_source -c 'SELECT max(note) FROM orders'
+    expect_output "The source takes the writes" move back
+    expect_output '2002|' in_cluster "$rows"
+    grep -qxF "$(in_source -c "$rows")" "$work/printed" || fail "the two sides differ"
     order
 }
 
@@ -112,17 +112,17 @@ END
     write_to_either_side &
     client=$!
     in_cluster "SELECT pg_advisory_lock(1), pg_sleep(3600)" >/dev/null 2>&1 &
-    eventually says "granted true" in_cluster "$locks"
+    eventually expect_output "granted true" in_cluster "$locks"
     move start
-    eventually says "granted false" in_cluster "$locks"
-    eventually says "Still copying: public.slow." move status
+    eventually expect_output "granted false" in_cluster "$locks"
+    eventually expect_output "Still copying: public.slow." move status
     refuses "still being copied" move switch
     describe MIGRATION=yes
     refuses "migrations are refused" "${rollout[@]}" --yes
 
     kill_primary
     switch_to_cluster
-    says "rows 10000" in_cluster "SELECT 'rows ' || count(*) FROM slow"
+    expect_output "rows 10000" in_cluster "SELECT 'rows ' || count(*) FROM slow"
     kill_primary
     back_to_source
 

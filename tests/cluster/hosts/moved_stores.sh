@@ -29,7 +29,7 @@ first_start() {
     get_images "$work/generated/shop/hosts/node-1"
     "$machines" up --docker node-1=10.0.0.11 node-2=10.0.0.12 node-3=10.0.0.13 node-4=10.0.0.14 node-5=10.0.0.15
     lurus rollout shop --yes
-    says OK redis "SET before written"
+    expect_output OK redis "SET before written"
     if has_citus; then
         sql "CREATE TABLE numbers AS SELECT generate_series(1, 1000) AS id"
         sql "SELECT create_distributed_table('numbers', 'id')"
@@ -38,7 +38,7 @@ first_start() {
 
 move() {
     describe NODES="4 5 3"
-    says "cache-2 → node-5" lurus rollout shop --yes
+    expect_output "cache-2 → node-5" lurus rollout shop --yes
 }
 
 nothing_is_lost() {
@@ -46,14 +46,14 @@ nothing_is_lost() {
     for host in node-1 node-2; do
         [ -z "$(on $host docker ps --all --quiet)" ] || fail "$host still has members"
     done
-    says "nothing to do" lurus rollout shop
+    expect_output "nothing to do" lurus rollout shop
     eventually lurus status shop --on hosts
-    says written redis "GET before"
+    expect_output written redis "GET before"
     if on node-3 grep -rE '^sentinel known-.* 10\.0\.0\.1[12] ' /var/lib/docker/volumes --include '*.conf'; then fail "Sentinel remembers a former host"; fi
     if has_citus; then
         sql "INSERT INTO numbers VALUES (1001)"
-        says "rows 1001" sql "SELECT 'rows ' || count(*) FROM numbers"
-        says "former 0" sql "SELECT 'former ' || count(*) FROM pg_dist_node WHERE nodename IN ('10.0.0.11', '10.0.0.12')"
+        expect_output "rows 1001" sql "SELECT 'rows ' || count(*) FROM numbers"
+        expect_output "former 0" sql "SELECT 'former ' || count(*) FROM pg_dist_node WHERE nodename IN ('10.0.0.11', '10.0.0.12')"
     fi
 }
 
@@ -83,7 +83,7 @@ is_intact() {
 write_key() {
     changes=$((${changes:-0} + 1))
     echo "changes=$changes" >>"$work/settings"
-    says OK redis "SET change-$changes written"$'\n'"WAIT $(($(wc -w <<<"$NODES") - 1)) 20000"
+    expect_output OK redis "SET change-$changes written"$'\n'"WAIT $(($(wc -w <<<"$NODES") - 1)) 20000"
 }
 
 # rolled_out OPTION…
@@ -107,12 +107,12 @@ one_server() {
     write_key
     # Streams of the application's own, each with a message that its consumer has yet to get.
     for retention in limits workqueue interest; do
-        says '"created"' nats "\$JS.API.STREAM.CREATE.$retention" "{\"name\":\"$retention\",\"retention\":\"$retention\"}"
-        says '"created"' nats "\$JS.API.CONSUMER.CREATE.$retention.worker" \
+        expect_output '"created"' nats "\$JS.API.STREAM.CREATE.$retention" "{\"name\":\"$retention\",\"retention\":\"$retention\"}"
+        expect_output '"created"' nats "\$JS.API.CONSUMER.CREATE.$retention.worker" \
             "{\"stream_name\":\"$retention\",\"config\":{\"durable_name\":\"worker\",\"ack_policy\":\"explicit\"}}"
-        says '"seq":1' nats "$retention" message
+        expect_output '"seq":1' nats "$retention" message
     done
-    says '"seq":1' nats orders.first message
+    expect_output '"seq":1' nats orders.first message
 }
 
 three_servers() {
@@ -120,12 +120,12 @@ three_servers() {
     describe NODES="1 2 3" NATS_SERVERS=3 CONSUL_SERVERS=3
     rolled_out
     for retention in limits workqueue interest; do
-        says '"num_pending":1' nats "\$JS.API.CONSUMER.INFO.$retention.worker"
+        expect_output '"num_pending":1' nats "\$JS.API.CONSUMER.INFO.$retention.worker"
     done
-    says '"messages":1' nats '$JS.API.STREAM.INFO.ORDERS'
-    grep -qF '"num_replicas":3' "$work/said" || fail "the described stream has not got its replicas"
-    says '"10.0.0.13:8300"' inside 1 consul-1 wget -q -O - 127.0.0.1:8500/v1/status/peers
-    [ "$(grep -o :8300 "$work/said" | wc -l)" = 3 ] || fail "Consul does not have three servers"
+    expect_output '"messages":1' nats '$JS.API.STREAM.INFO.ORDERS'
+    grep -qF '"num_replicas":3' "$work/printed" || fail "the described stream has not got its replicas"
+    expect_output '"10.0.0.13:8300"' inside 1 consul-1 wget -q -O - 127.0.0.1:8500/v1/status/peers
+    [ "$(grep -o :8300 "$work/printed" | wc -l)" = 3 ] || fail "Consul does not have three servers"
 }
 
 only_sentinel() {
@@ -137,11 +137,11 @@ only_sentinel() {
 early_stop() {
     local number=2
     if member cache-2 ROLE | grep -x master; then number=3; fi
-    says OK member cache-$number "CONFIG SET appendonly no"
-    says OK member cache-$number "CONFIG SET rdb-key-save-delay $((10000000 / changes)) appendonly yes"
+    expect_output OK member cache-$number "CONFIG SET appendonly no"
+    expect_output OK member cache-$number "CONFIG SET rdb-key-save-delay $((10000000 / changes)) appendonly yes"
     on node-$number docker stop lurus-shop-cache-$number-1
     [ "$(on node-$number docker wait lurus-shop-cache-$number-1)" = 0 ] || fail "Docker has had to kill cache-$number"
-    says "Writing initial AOF" on node-$number docker logs --tail 40 lurus-shop-cache-$number-1
+    expect_output "Writing initial AOF" on node-$number docker logs --tail 40 lurus-shop-cache-$number-1
     rolled_out
 }
 
@@ -164,8 +164,8 @@ more_and_fewer() {
     describe NODES="1 4 3 5 6"
     rolled_out
     # Left to itself, Sentinel would now pass the master role between the two that leave.
-    says OK member cache-4 "CONFIG SET replica-priority 1"
-    says OK member cache-5 "CONFIG SET replica-priority 1"
+    expect_output OK member cache-4 "CONFIG SET replica-priority 1"
+    expect_output OK member cache-5 "CONFIG SET replica-priority 1"
     describe NODES="1 4 3"
     rolled_out
 }
@@ -185,9 +185,9 @@ empty_majority() {
     done
     # Five times as long as Sentinel needs for a failover.
     sleep 40
-    says "this server is empty: waiting" on node-5 docker logs lurus-shop-cache-1-1
-    says "Connection refused" member cache-1 ROLE
-    says slave member cache-2 ROLE
+    expect_output "this server is empty: waiting" on node-5 docker logs lurus-shop-cache-1-1
+    expect_output "Connection refused" member cache-1 ROLE
+    expect_output slave member cache-2 ROLE
     # The recovery asks each running member for its role, and this one cannot answer.
     on node-5 docker kill lurus-shop-cache-1-1
     lurus run shop quorum-recovery cache-3 --confirm shop

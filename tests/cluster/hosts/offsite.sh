@@ -20,7 +20,7 @@ status() { lurus status shop --on hosts; }
 shows() { [[ $("${@:2}" 2>&1 | tee /dev/stderr) == *"$1"* ]]; }
 restore() { lurus restore shop "$@" --confirm shop; }
 # runs ID COMMAND…: the command runs this procedure of the runbook to its end.
-runs() { says ".md#$1" "${@:2}"; grep -q "^done: " "$work/said"; }
+runs() { expect_output ".md#$1" "${@:2}"; grep -q "^done: " "$work/printed"; }
 # A mistake in the arguments exits with 2.
 misused() { "$@" || return $(($? - 1)); }
 sql() { on node-1 docker exec lurus-shop-pg-1-1 psql -d app -qAt -v ON_ERROR_STOP=1 -c "$1"; }
@@ -41,7 +41,7 @@ first_start() {
     "${laptop[@]}" setsid --fork tests/servers/offsite/seaweedfs.sh "$work/store" 10.0.0.1
     eventually bucket former create
     enter_key BACKUPS_S3_KEY
-    says "rolled out:" lurus rollout shop --yes
+    expect_output "rolled out:" lurus rollout shop --yes
     sql "CREATE TABLE marks AS SELECT 'old' AS name; CREATE TABLE ticks (at timestamptz)"
     redis SET book first
     lurus backup shop
@@ -59,10 +59,10 @@ changed_over() {
     OFFSITE=yes refuses "formerly_s3" lurus gen
     describe OFFSITE=importing
     enter_key BACKUPS_OFFSITE_KEY
-    says "rolled out:" lurus rollout shop --yes
+    expect_output "rolled out:" lurus rollout shop --yes
     eventually shows "remove \`.formerly_s3" status
     describe OFFSITE=yes
-    says "rolled out:" lurus rollout shop --yes
+    expect_output "rolled out:" lurus rollout shop --yes
     is "$(started)" "$before" "the start time of PostgreSQL"
 }
 
@@ -73,9 +73,9 @@ protected() {
     refuses "NOT protected" lurus backup shop backups-offsite --test
     bucket offsite lifecycle "$files/lifecycle.json"
     bucket offsite policy "$files/bucket-policy.json"
-    says "is protected" lurus backup shop --test
+    expect_output "is protected" lurus backup shop --test
     eventually shows "monthly copy" lurus backup shop backups-offsite --list
-    says "bucket protected, tested" status
+    expect_output "bucket protected, tested" status
 }
 
 # The monthly copy has the old passphrase, and the backups of the former bucket.
@@ -106,8 +106,8 @@ site_restored() {
     describe BACKUPS_IMAGE=
     refuses "name a time before the break-in" restore --site
     runs site-lost restore --site --offsite "$(<"$work/break-in")"
-    read -ra advice < <(sed -n 's/^ *cargo xtask \(exec .* take-over\)$/\1/p' "$work/said")
-    says "is complete" lurus "${advice[@]}" </dev/null
+    read -ra advice < <(sed -n 's/^ *cargo xtask \(exec .* take-over\)$/\1/p' "$work/printed")
+    expect_output "is complete" lurus "${advice[@]}" </dev/null
     is "$(sql 'TABLE marks') $(redis GET book)" "new second" "the data"
     lost=$(sql "SELECT ceil(extract(epoch FROM '$(<"$work/break-in")' - max(at))) FROM ticks")
     echo "figures: the last $lost s of writes were lost"
@@ -118,7 +118,7 @@ backups_go_on() {
     local segment
     segment=$(sql "UPDATE marks SET name = 'later' RETURNING pg_walfile_name(pg_current_wal_insert_lsn())")
     eventually shows "$segment" bucket offsite versions live/
-    says "last restore test of pg: passed" lurus backup shop --test
+    expect_output "last restore test of pg: passed" lurus backup shop --test
     eventually status
 }
 

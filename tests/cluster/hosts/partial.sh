@@ -14,7 +14,7 @@ frozen_standby() {
     primary=$(primary_number)
     for standby in $((primary % 3 + 1)) $(((primary + 1) % 3 + 1)); do
         on "node-$standby" docker pause "lurus-shop-pg-$standby-1" >/dev/null
-        says "pg-$standby" in_pg "$primary" psql -Atc 'SELECT lo_unlink(lo_create(0))' -c 'SHOW synchronous_standby_names'
+        expect_output "pg-$standby" in_pg "$primary" psql -Atc 'SELECT lo_unlink(lo_create(0))' -c 'SHOW synchronous_standby_names'
         on "node-$standby" docker unpause "lurus-shop-pg-$standby-1" >/dev/null
     done
 }
@@ -31,10 +31,10 @@ sick_instances() {
     signal_web STOP 2
     on node-3 docker stop lurus-shop-haproxy-3-1 >/dev/null
     eventually has_ejected store-3 web-2
-    says "web-2 is silent" on node-1 sh -c 'docker logs lurus-shop-edge-1-1 2>&1 | grep readiness'
+    expect_output "web-2 is silent" on node-1 sh -c 'docker logs lurus-shop-edge-1-1 2>&1 | grep readiness'
     serves 1
     refuses "web-2 on node-2: fails its readiness check" lurus status shop --on hosts
-    grep -qF "a write through haproxy fails on node-3" "$work/said" || fail "status does not name the failed probe"
+    grep -qF "a write through haproxy fails on node-3" "$work/printed" || fail "status does not name the failed probe"
     on node-3 docker start lurus-shop-haproxy-3-1 >/dev/null
 
     # Two silent instances may only be busy.

@@ -33,10 +33,10 @@ status() { lurus status fresh --on hosts; }
 inside() { lurus exec fresh "$1" --on hosts -- "${@:2}" </dev/null; }
 probes() { on node-1 sh /opt/lurus/fresh/probes.sh; }
 prints() {
-    local said
-    said=$("${@:2}" 2>&1) || true
-    echo "$said"
-    [[ $said =~ $1 ]]
+    local printed
+    printed=$("${@:2}" 2>&1) || true
+    echo "$printed"
+    [[ $printed =~ $1 ]]
 }
 
 # healthy ROW
@@ -97,7 +97,7 @@ nats() {
     eventually prints '\} 1$' probes
     signal node-3 STOP nats-3
     broken "JetStream: "
-    ! grep "is not there" "$work/said" || fail "status takes a stream that is unavailable for a deleted one"
+    ! grep "is not there" "$work/printed" || fail "status takes a stream that is unavailable for a deleted one"
     signal node-2 CONT nats-2
     signal node-3 CONT nats-3
     healthy "nats-.: meta leader"
@@ -157,7 +157,7 @@ consul() {
         eventually prints "passing.*passing.*passing" inside consul-1 curl -fsS http://127.0.0.1:8500/v1/health/service/consul
         healthy "consul-.: leader"
     done
-    says 42 inside consul-3 consul kv get -stale answer
+    expect_output 42 inside consul-3 consul kv get -stale answer
 }
 
 federation() {

@@ -6,11 +6,11 @@ running_members() { on "$1" docker ps --quiet --filter label=com.docker.compose.
 
 host_in_maintenance() {
     writing
-    says "no host needs a reboot" lurus reboot shop --needed --yes
-    says "unavailable while node-3 is out: backups" lurus reboot shop node-3 --plan
-    grep -qF "also stops these other containers: own" "$work/said" || fail "the plan does not name the other container"
+    expect_output "no host needs a reboot" lurus reboot shop --needed --yes
+    expect_output "unavailable while node-3 is out: backups" lurus reboot shop node-3 --plan
+    grep -qF "also stops these other containers: own" "$work/printed" || fail "the plan does not name the other container"
     tell_clients tls "the maintenance of a host"
-    says "node-3 is out of service" lurus maintenance shop node-3 --yes
+    expect_output "node-3 is out of service" lurus maintenance shop node-3 --yes
     "$machines" reboot node-3
     eventually keeps_own_things
     on node-3 systemctl start "${timers[0]%.timer}" || fail "a scheduled run was not skipped"
@@ -20,7 +20,7 @@ host_in_maintenance() {
     refuses "node-3 is in maintenance" lurus reboot shop node-1 --yes
     refuses "node-3 is in maintenance" lurus restart shop web --yes
     serves 1 2
-    says "node-3 is back in service" lurus maintenance shop node-3 --end --yes
+    expect_output "node-3 is back in service" lurus maintenance shop node-3 --end --yes
     has_firewall node-3 shop
     has_timers
     serves 1 2 3

@@ -23,7 +23,7 @@ is_undone() {
     chmod +x "$work/faulty/openssl"
     before=$(host_files)
     refuses "cache-1 gets its old certificate back" lurus "$@" --yes
-    [ "$(grep -c '^failed:' "$work/said")" = 1 ] || fail "the undo has failed too"
+    [ "$(grep -c '^failed:' "$work/printed")" = 1 ] || fail "the undo has failed too"
     [ "$(host_files)" = "$before" ] || fail "the host has other files than before"
     eventually is_ready staging
 }
@@ -32,9 +32,9 @@ is_undone() {
 renews() {
     local before
     before=$(host_files)
-    says "cache-1 tries a new certificate first" lurus "$@" --yes
+    expect_output "cache-1 tries a new certificate first" lurus "$@" --yes
     if host_files | grep -Fx "$before"; then fail "these files were not replaced"; fi
-    says "nothing to do" lurus rollout shop-staging
+    expect_output "nothing to do" lurus rollout shop-staging
 }
 
 first_start() {
@@ -49,14 +49,14 @@ first_start() {
 
 failed_rotation() {
     is_undone secrets rotate shop-staging --certificates --on hosts
-    says "nothing to do" lurus rollout shop-staging
+    expect_output "nothing to do" lurus rollout shop-staging
 }
 
 failed_rollout() {
     forget_certificates
     is_undone rollout shop-staging
     lurus secrets fetch shop-staging
-    says "nothing to do" lurus rollout shop-staging
+    expect_output "nothing to do" lurus rollout shop-staging
 }
 
 good_rollout() {
@@ -76,7 +76,7 @@ weak_rotation() {
         on staging docker restart --time 5 "lurus-shop-staging-$member-1"
         echo $member >>"$store/rotation.txt"
     done
-    says "replacing the weak certificates" lurus secrets rotate shop-staging --certificates --on hosts --yes
+    expect_output "replacing the weak certificates" lurus secrets rotate shop-staging --certificates --on hosts --yes
     eventually is_ready staging
 }
 

@@ -11,8 +11,8 @@ cd "$(dirname "$0")/../../.."
 scenarios=(wireguard addresses provider_firewall updates_and_logs journal_limit data_disk)
 program=shop-edited package=tests/shop
 programs() { copy_programs shop shop-edited; }
-said() { grep -qF -- "$1" "$work/said" || fail "the command did not say: $1"; }
-did_not_say() { if grep -F -- "$1" "$work/said"; then fail "the command said that"; fi; }
+printed() { grep -qF -- "$1" "$work/printed" || fail "the command did not say: $1"; }
+not_printed() { if grep -F -- "$1" "$work/printed"; then fail "the command printed that"; fi; }
 block() { awk -v wanted="$1" '/^## / { here = $0 == "## WireGuard" } here && /^```/ { fences++; next } here && fences == 2 * wanted - 1' docs/rented-servers.md; }
 
 wireguard() {
@@ -32,10 +32,10 @@ wireguard() {
             on "node-$number" sh -c 'cat >/etc/wireguard/wg0.conf'
         on "node-$number" sh -ec "$(block 3)"
     done
-    says "rolled out:" lurus rollout shop --yes
-    said 'write `public = "203.0.113.11"`'
-    said "cannot be reached from this machine at 10.0.0.11, 10.0.0.12"
-    said "sshd accepts passwords on node-1, node-2"
+    expect_output "rolled out:" lurus rollout shop --yes
+    printed 'write `public = "203.0.113.11"`'
+    printed "cannot be reached from this machine at 10.0.0.11, 10.0.0.12"
+    printed "sshd accepts passwords on node-1, node-2"
     [ "$(on node-1 curl --silent --max-time 60 http://10.0.0.12:8000/ | wc -l)" = 300000 ] || fail "a large page does not pass the tunnel"
     if on node-1 curl --silent --max-time 3 --output /dev/null http://203.0.113.12:8000/; then fail "the application is open past the tunnel"; fi
 }
@@ -47,15 +47,15 @@ addresses() {
     refuses 'node-1 does not have the address 198.51.100.11' lurus rollout shop --yes
     each keys_only node-1 node-2
     describe PUBLIC=203.0.113 RELEASE=2
-    says "answers 200 at 203.0.113.11, 203.0.113.12" lurus rollout shop --yes
-    did_not_say "accepts passwords"
-    did_not_say "does not listen"
+    expect_output "answers 200 at 203.0.113.11, 203.0.113.12" lurus rollout shop --yes
+    not_printed "accepts passwords"
+    not_printed "does not listen"
 }
 
 provider_firewall() {
     "${laptop[@]}" nft 'table ip provider { chain out { type filter hook output priority 0; ip daddr 203.0.113.12 tcp dport 443 drop; }; }'
-    says "cannot be reached from this machine at 203.0.113.12" lurus status shop --on hosts
-    said "answers 200 at 203.0.113.11"
+    expect_output "cannot be reached from this machine at 203.0.113.12" lurus status shop --on hosts
+    printed "answers 200 at 203.0.113.11"
     "${laptop[@]}" nft delete table ip provider
 }
 
@@ -78,14 +78,14 @@ updates_and_logs() {
     on node-1 sh -ec 'apt-get -qq update; apt-get -qq --yes install sample' >/dev/null
     is_pending || fail "no metric shows the pending reboot"
     offer 2
-    says "rebooted" lurus reboot shop --needed --update --yes
+    expect_output "rebooted" lurus reboot shop --needed --update --yes
     [ "$(on node-1 dpkg-query --show sample)" = $'sample\t2' ] || fail "the update is not installed"
     on node-1 test ! -s /root/running || fail "members ran during the update"
     if is_pending; then fail "the reboot is still pending"; fi
-    says "release 1" lurus logs shop web-1 --since 1h
-    [ "$(grep -c 'release 2' "$work/said")" = 2 ] || fail "the log lacks the start before or after the reboot"
-    says "" lurus logs shop web-1 --since now
-    did_not_say "release 1"
+    expect_output "release 1" lurus logs shop web-1 --since 1h
+    [ "$(grep -c 'release 2' "$work/printed")" = 2 ] || fail "the log lacks the start before or after the reboot"
+    expect_output "" lurus logs shop web-1 --since now
+    not_printed "release 1"
 }
 
 journal_limit() {

@@ -22,7 +22,7 @@ now() { date --utc +%FT%T.%6NZ; }
 is_clean() { eventually lurus status shop --on hosts; }
 restore() { lurus restore shop "$@" --confirm shop; }
 # runs ID COMMAND…: the command runs this procedure of the runbook to its end.
-runs() { says ".md#$1" "${@:2}"; grep -q "^done: " "$work/said"; }
+runs() { expect_output ".md#$1" "${@:2}"; grep -q "^done: " "$work/printed"; }
 sql() { lurus psql shop -- -qAt -v ON_ERROR_STOP=1 -c "$1" </dev/null 2> >(grep -v '^target:\|^member:' >&2); }
 primary() { lurus exec shop pg -- true </dev/null 2>&1 | sed -n 's/^member: //p'; }
 writing() { write_to shop "host=10.0.0.11,10.0.0.12,10.0.0.13 port=5000"; }
@@ -77,7 +77,7 @@ first_start() {
     on bucket docker run --detach --network host "$s3" -H 10.0.0.21 -p 9000
     eventually on bucket curl -fsS --request PUT $bucket/backups
     enter_secrets
-    says "rolled out:" lurus rollout shop --yes
+    expect_output "rolled out:" lurus rollout shop --yes
 }
 
 first_backups() {
@@ -99,7 +99,7 @@ bad_input() {
     on node-2 sh -c "mkdir $lock && echo 'colleague on laptop (process 1)' >$lock/by"
     refuses "being changed by colleague" lurus restore shop pg --to now --confirm shop
     on node-2 rm -r $lock
-    says "nothing was changed" lurus restore shop pg --to now --plan
+    expect_output "nothing was changed" lurus restore shop pg --to now --plan
     is "$(started pg-1)$(started web-1)" "$before" "the start times"
     is_clean
 }
@@ -115,14 +115,14 @@ past_server() {
     holder=$(lurus status shop --on hosts | grep -oP 'pg-\d(?=: a recovered server of)')
     [ "$holder" != "$(primary)" ] || fail "the primary has the recovered server"
     lurus restart shop "$holder" --yes
-    says kept lurus psql shop --past -- -c 'TABLE marks' </dev/null
+    expect_output kept lurus psql shop --past -- -c 'TABLE marks' </dev/null
     rm -f "$work/app.dump"
-    says written: restore --dump "$work/app.dump" --table marks
+    expect_output written: restore --dump "$work/app.dump" --table marks
     is "$(head -c 5 "$work/app.dump")" PGDMP "the beginning of the dump"
-    says "Uses the recovered server" restore --table marks --table "Bob's Orders"
-    says "100 rows added, 900 identical, 0 conflicting" restore --table marks --table "Bob's Orders" --merge
+    expect_output "Uses the recovered server" restore --table marks --table "Bob's Orders"
+    expect_output "100 rows added, 900 identical, 0 conflicting" restore --table marks --table "Bob's Orders" --merge
     is "$(marks) $(orders)" "kept 1000" "the rows"
-    says Deleted: restore --past --discard
+    expect_output Deleted: restore --past --discard
     refuses "--past --to TIME" lurus psql shop --past </dev/null
 }
 
@@ -130,7 +130,7 @@ daily_commands() {
     local before replica
     writing
     before=$(primary)
-    says "is the primary now" lurus switchover shop pg --yes
+    expect_output "is the primary now" lurus switchover shop pg --yes
     [ "$(primary)" != "$before" ] || fail "$before is still the primary"
     has_replicas() { [ "$(sql "SELECT count(*) FROM pg_stat_replication WHERE sync_state = 'quorum'")" = 2 ]; }
     eventually has_replicas
@@ -141,11 +141,11 @@ daily_commands() {
 
     lurus stop shop web --yes
     refuses "cargo xtask start shop web" lurus status shop --on hosts
-    grep -qF web-2 "$work/said" || fail "status does not name the stopped instance"
+    grep -qF web-2 "$work/printed" || fail "status does not name the stopped instance"
     lurus start shop web --yes
     is "$(on node-2 curl -fsS http://10.0.0.12:8000/)" "It runs." "the answer of web-2"
-    says "done: the restore test of cache" lurus backup shop cache --test
-    says gallery lurus backup shop --list
+    expect_output "done: the restore test of cache" lurus backup shop cache --test
+    expect_output gallery lurus backup shop --list
     is_clean
 }
 

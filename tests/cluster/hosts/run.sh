@@ -23,7 +23,7 @@ patroni=$(sed -n 's/^ *"patroni" => "\(.*\)",/\1/p' tests/cluster/hosts/fresh.rs
 
 writing() { write_to fresh "host=10.0.9.11,10.0.9.12,10.0.9.13 port=5000"; }
 rolled_out() {
-    says "rolled out:" lurus rollout fresh --yes "$@"
+    expect_output "rolled out:" lurus rollout fresh --yes "$@"
     echo "longest pause of writes: $(pause)"
 }
 
@@ -64,7 +64,7 @@ upgrade() {
         fi
         has_firewall "$host" fresh
     done
-    says "nothing to do" lurus rollout fresh
+    expect_output "nothing to do" lurus rollout fresh
 }
 
 # On node-2, Compose dies while the old container stops. On node-3, the new one is left with the name that it has at first.
@@ -114,14 +114,14 @@ script_on_fresh_hosts() {
     on node-2 sh -c "mkdir -p $lock && echo a colleague >$lock/by"
     refuses "a colleague" "${script[@]}"
     on node-1 test ! -e $lock -a ! -e /opt/lurus/fresh.state/next || fail "a script that was locked out has changed node-1"
-    says "locked by a colleague" lurus rollout fresh --unlock
+    expect_output "locked by a colleague" lurus rollout fresh --unlock
 
     "${script[@]}"
     for host in "${hosts[@]}"; do
         has_firewall "$host" fresh
         on "$host" test ! -e $lock || fail "the script has left its lock on $host"
     done
-    says "nothing to do" lurus rollout fresh
+    expect_output "nothing to do" lurus rollout fresh
 }
 
 standard_tools() {

@@ -38,7 +38,7 @@ timers=(lurus-shop-backups-pg.timer lurus-shop-backups-pg-try.timer)
 within=("$machines" client any)
 
 writing() { write_to shop "host=10.0.0.11,10.0.0.12,10.0.0.13 port=5000 sslmode=require"; }
-rolled_out() { says "rolled out:" lurus rollout shop --yes; }
+rolled_out() { expect_output "rolled out:" lurus rollout shop --yes; }
 is_clean() { lurus status shop --on hosts || fail "status is not clean"; }
 
 # web NUMBER FIELD…: what Docker says about this instance.
@@ -160,7 +160,7 @@ first_start() {
     rolled_out
     wait "$watcher" || fail "timers ran before the cluster was started"
     for text in "these containers stay as they are: own" "becomes /etc/nftables.local.conf"; do
-        grep -qF "$text" "$work/said" || fail "the plan does not say: $text"
+        grep -qF "$text" "$work/printed" || fail "the plan does not say: $text"
     done
     serves 1 2 3
     for host in "${hosts[@]}"; do
@@ -178,7 +178,7 @@ first_start() {
     # The first backup runs in the background, and may have to wait a minute for PostgreSQL to retry archiving.
     eventually is_clean
     eventually watches_own_disks
-    says "nothing to do" lurus rollout shop
+    expect_output "nothing to do" lurus rollout shop
 }
 
 # The colleague has a fresh clone, and comes through a jump host.
@@ -191,7 +191,7 @@ second_account() {
     colleague secrets fetch shop
     colleague_changes_cache shop node-1
     colleague_renews_certificates shop node-1
-    says "nothing to do" lurus rollout shop
+    expect_output "nothing to do" lurus rollout shop
 }
 
 # node-3 gets a new firewall rule, and has lost its timers. The connection ends when their files are back, and nothing has enabled them yet.

@@ -73,7 +73,7 @@ new_certificates() {
     writing tls
     shown=$(captured eval 'replace certificates tls.crt; replace ca ca.crt; now tls "nothing, encrypted"; sleep 12')
     [ -z "$shown" ] || fail "the network shows in plain text: $shown"
-    says "nothing to do" lurus rollout stores
+    expect_output "nothing to do" lurus rollout stores
 }
 
 no_write_lost() {

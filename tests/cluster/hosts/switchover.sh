@@ -40,7 +40,7 @@ first_start() {
     describe VARIANT=pooled
     get_images "$work/generated/shop/hosts/node-1"
     "$machines" up --docker node-1=10.0.0.11 node-2=10.0.0.12 node-3=10.0.0.13
-    says "rolled out:" lurus rollout shop --yes
+    expect_output "rolled out:" lurus rollout shop --yes
     eventually ask 'CREATE TABLE marks (id text)'
 }
 
@@ -51,7 +51,7 @@ ten_switchovers() {
         eventually has_quorum
         before=$(count) to=()
         [ "$round" != 10 ] || to=(--to "pg-$(($(primary) % 3 + 1))")
-        says "is the primary now" lurus switchover shop --yes "${to[@]}"
+        expect_output "is the primary now" lurus switchover shop --yes "${to[@]}"
         clients_go_on
         waits+=("$(tail -n "+$((before + 1))" "$work/transactions" | cut -d ' ' -f 2 | sort -n | tail -n 1)")
     done
@@ -79,7 +79,7 @@ long_transaction() {
     start_clients
     { ask 'SELECT pg_sleep(600)' || true; } &
     sleep 2
-    says "ends a transaction of app in app" lurus switchover shop --yes
+    expect_output "ends a transaction of app in app" lurus switchover shop --yes
     stop_clients
 }
 
@@ -89,7 +89,7 @@ young_transaction() {
     start_clients
     for _ in 1 2 3; do ask 'SELECT pg_sleep(8)' || exit; done &
     client=$!
-    says "is the primary now" lurus switchover shop --yes
+    expect_output "is the primary now" lurus switchover shop --yes
     wait "$client" || fail "a transaction of 8 s was ended"
     stop_clients
 }
@@ -107,7 +107,7 @@ reloaded_haproxy() {
 out_of_connections() {
     local number
     number=$(primary)
-    says "too many clients" on "node-$number" docker exec "lurus-shop-pg-$number-1" python3 -c '
+    expect_output "too many clients" on "node-$number" docker exec "lurus-shop-pg-$number-1" python3 -c '
 import psycopg2, time
 held = []
 try:
@@ -123,7 +123,7 @@ held[0].cursor().execute("SELECT lo_unlink(lo_create(0))")'
 rotation() {
     start_clients
     on "node-$(primary)" pkill -STOP --full '^sh /etc/patroni/keep.sh'
-    says "changed: PG_REWIND_PASSWORD" lurus secrets rotate shop PG_REST_PASSWORD PG_REWIND_PASSWORD --on hosts --yes
+    expect_output "changed: PG_REWIND_PASSWORD" lurus secrets rotate shop PG_REST_PASSWORD PG_REWIND_PASSWORD --on hosts --yes
     stop_clients
 }
 

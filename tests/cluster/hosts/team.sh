@@ -57,16 +57,16 @@ first_start() {
     openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 90 -subj /CN=shop.example.com \
         -addext subjectAltName=DNS:shop.example.com -keyout "$certificate/tls.key" -out "$certificate/tls.crt" 2>/dev/null
     push admin "Describe the cluster"
-    says "the rollout generates" as admin rollout shop --plan
+    expect_output "the rollout generates" as admin rollout shop --plan
     refuses "secrets shop --on hosts" as admin rollout shop --plan "$work/plan.sh"
     [ -z "$(find "$work/admin" -name .env -o -name ca.key)" ] || fail "--plan has created secrets"
-    says "rolled out:" as admin rollout shop --yes
+    expect_output "rolled out:" as admin rollout shop --yes
 
     ssh-keygen -q -t ed25519 -N '' -f "$work/admin.key"
-    says "for admin" as admin secrets seal shop
+    expect_output "for admin" as admin secrets seal shop
     refuses "not committed" as admin rollout shop --yes
     push admin "Seal the secrets"
-    says "nothing to do" as admin rollout shop
+    expect_output "nothing to do" as admin rollout shop
     note_values
 }
 
@@ -82,9 +82,9 @@ reader_added() {
     # The first backup may still be running.
     eventually as colleague status shop --on hosts
     release colleague 1.0.2
-    says "web-3" as colleague rollout shop --plan
+    expect_output "web-3" as colleague rollout shop --plan
     is_pristine colleague
-    says "rolled out:" as colleague rollout shop --yes
+    expect_output "rolled out:" as colleague rollout shop --yes
     is_released
     [ -z "$(git -C "$work/colleague" status --porcelain)" ] || fail "a rollout has changed committed files"
 }
@@ -109,7 +109,7 @@ pipeline() {
     refuses "ask a reader (admin, colleague)" job
     as admin secrets add-reader shop pipeline "$(age-keygen -y "$work/pipeline.key")"
     push admin "Add the pipeline"
-    says "rolled out:" job
+    expect_output "rolled out:" job
     is_released
     is_pristine job
 }
@@ -132,7 +132,7 @@ third_party() {
     refuses "lacks MAIL_TOKEN" as admin check
     set_token admin
     push admin "Add a mailer"
-    says "rolled out:" job
+    expect_output "rolled out:" job
     has_token
 }
 
@@ -145,7 +145,7 @@ changed_token() {
     pull colleague
     as colleague secrets shop --on hosts
     push colleague "Update the secrets"
-    says "new value of MAIL_TOKEN" job
+    expect_output "new value of MAIL_TOKEN" job
     has_token
     is_pristine job
     starts | grep -v mailer | diff "$work/starts" - || fail "members without the token were restarted"
@@ -156,21 +156,21 @@ changed_token() {
     refuses "other values of MAIL_TOKEN" as colleague rollout shop --yes
     has_token
     push admin "Renew the token again"
-    says "nothing to do" job
+    expect_output "nothing to do" job
 }
 
 rotation() {
     writing
     pull colleague
-    says "commit and push" as admin secrets rotate shop PG_APP_PASSWORD BACKUPS_PASS --on hosts --yes
+    expect_output "commit and push" as admin secrets rotate shop PG_APP_PASSWORD BACKUPS_PASS --on hosts --yes
     as admin secrets rotate shop --certificates --on hosts --yes
     note_values
     refuses "git pull" as colleague rollout shop --yes
     push admin "Rotate"
     pull colleague
     starts >"$work/starts"
-    says "nothing to do" as colleague rollout shop --yes
-    says "nothing to do" job
+    expect_output "nothing to do" as colleague rollout shop --yes
+    expect_output "nothing to do" job
     starts | diff "$work/starts" - || fail "members were restarted"
 }
 
@@ -180,7 +180,7 @@ reader_removed() {
     writing
     age --decrypt --identity "$work/colleague.key" "$work/colleague/secrets/shop/cluster-key.age" | grep ^AGE- >"$work/kept.key"
     age --decrypt --identity "$work/kept.key" "$work/colleague/secrets/shop/CACHE_PASSWORD.age" >/dev/null
-    says "secrets rotate shop --ca --on hosts" as admin secrets remove-reader shop colleague
+    expect_output "secrets rotate shop --ca --on hosts" as admin secrets remove-reader shop colleague
     # Only the first has rotation steps of its own.
     for name in CACHE_PASSWORD HAPROXY_STATS_PASSWORD; do
         openssl rand -hex 20 | as admin secrets set shop $name
@@ -202,10 +202,10 @@ reader_removed() {
     new_clone pipeline
     refuses "is unfinished" as pipeline rollout shop --yes
     as pipeline rollout shop --unlock
-    says "replaced:" as pipeline secrets rotate shop --ca --on hosts --yes
+    expect_output "replaced:" as pipeline secrets rotate shop --ca --on hosts --yes
     push pipeline "Replace the CA"
     pull admin
-    says "nothing to do" as admin rollout shop
+    expect_output "nothing to do" as admin rollout shop
     [ ! -e "$work/generated/shop/provided/tls.d/hosts/next" ] || fail "the first clone has kept the state of the rotation"
 
     pull colleague
@@ -221,9 +221,9 @@ clones_lost() {
     rm -rf "$work"/{admin,colleague,pipeline,job} "$work"/{colleague,pipeline,kept}.key
     new_clone admin
     release admin 1.0.4
-    says "rolled out:" as admin rollout shop --yes
+    expect_output "rolled out:" as admin rollout shop --yes
     is_released
-    says "as described" as admin status shop --on hosts
+    expect_output "as described" as admin status shop --on hosts
     git -C "$work/origin" log --patch >"$work/history"
     if grep -lFf "$work/values" -e 'PRIVATE KEY' -e AGE-SECRET-KEY "$work/output" "$work/history"; then fail "a secret was printed or committed"; fi
 }

@@ -55,12 +55,12 @@ upgrade() {
     allow_newer_nats
     writing tls
     now tls upgrade
-    says "rolled out:" lurus rollout stores --yes
+    expect_output "rolled out:" lurus rollout stores --yes
     for number in 1 2 3; do
         if etcd_answers_anybody "$number"; then fail "etcd-$number answers a client without a certificate"; fi
     done
     [ "$(etcd_members stores https://10.0.9.11:2379)" = 3 ] || fail "etcd does not have three started members"
-    says "nothing to do" lurus rollout stores
+    expect_output "nothing to do" lurus rollout stores
 }
 
 run_scenarios "$@"

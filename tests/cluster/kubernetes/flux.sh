@@ -73,9 +73,9 @@ flux_apply() {
     sed "s/lurus-shop/$space/g; ${copy:+/^ *clusterIP: 10[.]/d}" >"$folder/all.yaml"
     echo 'resources: [all.yaml]' >"$folder/kustomization.yaml"
     exec 3< <(exec flux install --manifests "$folder" --components '' --network-policy=false 2>&1)
-    while read -r line <&3 && [[ $line != *'verifying installation'* ]]; do echo "$line"; done >"$work/said"
+    while read -r line <&3 && [[ $line != *'verifying installation'* ]]; do echo "$line"; done >"$work/printed"
     kill $! 2>/dev/null || true
-    [[ $line == *'verifying installation'* ]] || fail "Flux cannot apply: $(tail -n 5 "$work/said")"
+    [[ $line == *'verifying installation'* ]] || fail "Flux cannot apply: $(tail -n 5 "$work/printed")"
 }
 
 # build: writes what each Kustomization applies, and their order. One that depends on nothing comes as early as it can.

@@ -52,7 +52,7 @@ start_client() {
 }
 
 settled() {
-    says "nothing to do" "${rollout[@]}"
+    expect_output "nothing to do" "${rollout[@]}"
     lurus status pods --on k3s
     echo "longest pause of writes so far: $(pause)"
 }
@@ -83,19 +83,19 @@ first_start() {
     on node-2 sh -c 'mkdir -p /etc/rancher/k3s && echo "disable: traefik" >/etc/rancher/k3s/config.yaml'
     on node-3 nft 'add table inet other; add chain inet other input { type filter hook input priority 0; policy drop; }'
     refuses "node-2 has a K3S that is not this cluster's" "${rollout[@]}" --yes
-    grep -q "the firewall table inet other on node-3 drops" "$work/said" || fail "another firewall is not refused"
+    grep -q "the firewall table inet other on node-3 drops" "$work/printed" || fail "another firewall is not refused"
     on node-2 rm /etc/rancher/k3s/config.yaml
     on node-3 nft delete table inet other
 
     "${rollout[@]}" --yes
     each share_blobs node-2 node-3
-    says "nothing to do" "${rollout[@]}"
+    expect_output "nothing to do" "${rollout[@]}"
     [ "$(sort -u "$work/token" "$work/kubeconfig")" = "current-context: production" ] || fail "the files of another cluster were overwritten"
     on node-3 grep -qxE '[0-9a-f]{64}' /etc/rancher/k3s/token || fail "the cluster has no token of its own"
     [ -z "$(git -C "$work" status --porcelain generated)" ] || fail "git does not ignore the credentials"
     has_dns_on 3
     on node-2 grep -qx 'flannel-iface: "eth0"' /etc/rancher/k3s/config.yaml.d/00-interface.yaml || fail "the interface is not named"
-    says patroni on node-2 k3s ctr images list --quiet 'labels."io.cri-containerd.pinned"==pinned'
+    expect_output patroni on node-2 k3s ctr images list --quiet 'labels."io.cri-containerd.pinned"==pinned'
 
     connect_client
 }
@@ -116,8 +116,8 @@ release() {
     lurus images pods --save "$work/images"
     "${rollout[@]}" --yes
     [ "$(lasting)" = "$before" ] || fail "a volume, the password or the stream was replaced"
-    says yes redis get kept
-    says 2 kube exec deployment/web -c web -- printenv RELEASE
+    expect_output yes redis get kept
+    expect_output 2 kube exec deployment/web -c web -- printenv RELEASE
     ask 'SELECT FROM release_1, release_2' || fail "a migration has not run"
     settled
     count_writes
@@ -148,7 +148,7 @@ guards() {
     # A colleague's clone has no credentials, and certificates are about to expire.
     rm -r "$private"
     on node-2 openssl req -x509 -newkey rsa:2048 -nodes -days 30 -subj /CN=old -keyout /dev/null -out $certificate 2>/dev/null
-    says "restarts on node-2 to renew its certificates" "${rollout[@]}" --yes
+    expect_output "restarts on node-2 to renew its certificates" "${rollout[@]}" --yes
     [ "$(cat "$private/token")" = "$(on node-1 cat /etc/rancher/k3s/token)" ] || fail "the token was not fetched"
     settled
 }
@@ -157,14 +157,14 @@ guards() {
 maintenance() {
     local on_k3s=(pods --on k3s)
     start_client
-    says "pg-3 | " lurus logs "${on_k3s[@]}" pg --lines 2
-    says "out of service" lurus maintenance "${on_k3s[@]}" node-3 --yes
+    expect_output "pg-3 | " lurus logs "${on_k3s[@]}" pg --lines 2
+    expect_output "out of service" lurus maintenance "${on_k3s[@]}" node-3 --yes
     [ "$(kube get pod pg-3 -o 'jsonpath={.status.phase}')" = Pending ] || fail "pg-3 runs on a host in maintenance"
     [ "$(lurus psql "${on_k3s[@]}" -- -At <<<'SELECT pg_is_in_recovery()')" = f ] || fail "psql is not on the primary"
     refuses "node-3 is in maintenance" lurus status "${on_k3s[@]}"
     refuses "node-3 is in maintenance" "${rollout[@]}" --yes
-    says "back in service" lurus maintenance "${on_k3s[@]}" node-3 --end --yes
-    says "restarted:" lurus restart "${on_k3s[@]}" nats-2 --yes
+    expect_output "back in service" lurus maintenance "${on_k3s[@]}" node-3 --end --yes
+    expect_output "restarted:" lurus restart "${on_k3s[@]}" nats-2 --yes
     settled
 }
 
@@ -174,7 +174,7 @@ lost_host() {
     kube wait --for=condition=Ready=Unknown --timeout=5m node/node-3
     eventually kube exec pg-1 -- getent hosts pg-2.pg.lurus-pods.svc.cluster.local
     boot 3
-    says "node-3 is a new machine" "${rollout[@]}" --yes
+    expect_output "node-3 is a new machine" "${rollout[@]}" --yes
     has_dns_on 3
     [ "$(ask "SELECT count(*) FROM pg_stat_replication")" = 2 ] || fail "the new member does not replicate"
     # Its replica has taken over, and `status` says to move the master back.
@@ -217,8 +217,8 @@ tls() {
     start_client
     describe STAGE=pods-4
     lurus secrets pods >/dev/null
-    "${rollout[@]}" --yes | tee "$work/said"
-    if grep 'required →' "$work/said"; then fail "a pass is summarised as a step back"; fi
+    "${rollout[@]}" --yes | tee "$work/printed"
+    if grep 'required →' "$work/printed"; then fail "a pass is summarised as a step back"; fi
     if PGSSLMODE=disable ask 'SELECT 1' 2>/dev/null; then fail "PostgreSQL serves a plaintext client"; fi
     # The rotation ends by comparing the certificate that each port serves with its file.
     pods=$(kube get pods pg-1 pg-2 pg-3 -o 'jsonpath={.items[*].metadata.uid}')
@@ -251,7 +251,7 @@ restored() {
         lurus restore "${on_k3s[@]}" $what --to "$before" --confirm pods
         [ "$(sql 'SELECT sum(id) FROM kept')" = 500500 ] || fail "\`restore $what\` has not brought the rows back"
     done
-    says "is the primary now" lurus switchover "${on_k3s[@]}" pg --yes
+    expect_output "is the primary now" lurus switchover "${on_k3s[@]}" pg --yes
     eventually lurus status "${on_k3s[@]}"
 }
 
@@ -271,7 +271,7 @@ sealed_secrets() {
     lurus secrets seal pods
     as_new_clone
     LURUS_KEY_FILE='' refuses "ask a reader" "${rollout[@]}" --yes
-    says "nothing to do" "${rollout[@]}" --yes
+    expect_output "nothing to do" "${rollout[@]}" --yes
     before=$(password)
     lurus secrets rotate pods PG_REPLICATION_PASSWORD --on k3s --yes
     [ "$(password)" != "$before" ] || fail "the password has not changed"

@@ -29,9 +29,9 @@ stage() {
 # Types what `status` has advised twice, until it finds nothing.
 settle() {
     local end=$((SECONDS + 300)) advice earlier=
-    until lurus status $cluster --on local >"$work/said" 2>&1; do
-        [ $SECONDS -lt $end ] || fail "$(<"$work/said")"
-        advice=$(sed -En '/ logs /d; s/^ +((docker|cargo) .*)/\1/p; s/.*; on the primary: /cargo xtask exec e2e-life pg --on local -- /p' "$work/said")
+    until lurus status $cluster --on local >"$work/printed" 2>&1; do
+        [ $SECONDS -lt $end ] || fail "$(<"$work/printed")"
+        advice=$(sed -En '/ logs /d; s/^ +((docker|cargo) .*)/\1/p; s/.*; on the primary: /cargo xtask exec e2e-life pg --on local -- /p' "$work/printed")
         [ "$advice" != "$earlier" ] || (cd "$work" && echo "$ $advice" && eval "$advice") </dev/null
         earlier=$advice
         sleep 2

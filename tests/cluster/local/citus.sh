@@ -30,8 +30,8 @@ sql() { as "${2:-app}" <<<"$1"; }
 
 eventually() {
     local end=$((SECONDS + 180))
-    until "$@" >"$work/said" 2>&1; do
-        [ $SECONDS -lt $end ] || fail "$*: $(<"$work/said")"
+    until "$@" >"$work/printed" 2>&1; do
+        [ $SECONDS -lt $end ] || fail "$*: $(<"$work/printed")"
         sleep 3
     done
 }
@@ -85,7 +85,7 @@ remember() {
 }
 
 restore_to() {
-    on_local restore pg --to "$(<"$work/$1.time")" --yes | tee "$work/said"
+    on_local restore pg --to "$(<"$work/$1.time")" --yes | tee "$work/printed"
     adds_up "$work/$1"
     expect "0 later" sql "SELECT count(*) || ' later' FROM notes WHERE note = 'after $1'"
 }
@@ -193,7 +193,7 @@ newest() {
 
 before_growth() {
     restore_to small
-    said "pg-worker-2 was not in use then"
+    printed "pg-worker-2 was not in use then"
     eventually on_local status
 }
 

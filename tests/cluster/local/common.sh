@@ -34,20 +34,20 @@ without_rust() {
     PATH=$work/tools "$@"
 }
 
-said() { grep -qF -- "$1" "$work/said" || fail "the step did not print '$1'"; }
+printed() { grep -qF -- "$1" "$work/printed" || fail "the step did not print '$1'"; }
 
 # expect TEXT COMMAND…: the command succeeds at the first try, and prints this.
 expect() {
-    local said
-    said=$("${@:2}" 2>&1) || fail "${*:2}: $said"
-    [[ $said == *"$1"* ]] || fail "${*:2} did not print '$1': $said"
+    local printed
+    printed=$("${@:2}" 2>&1) || fail "${*:2}: $printed"
+    [[ $printed == *"$1"* ]] || fail "${*:2} did not print '$1': $printed"
 }
 
 # refuses TEXT COMMAND…
 refuses() {
-    local said
-    if said=$("${@:2}" 2>&1); then fail "${*:2} succeeded: $said"; fi
-    [[ $said == *"$1"* ]] || fail "${*:2} did not print '$1': $said"
+    local printed
+    if printed=$("${@:2}" 2>&1); then fail "${*:2} succeeded: $printed"; fi
+    [[ $printed == *"$1"* ]] || fail "${*:2} did not print '$1': $printed"
 }
 
 scenarios() {

@@ -11,10 +11,10 @@ copy_programs shop shop-edited
 program=shop-edited package=tests/shop
 folder=$work/generated/shop-staging/local
 
-records() { "$@" >"$work/said" 2>&1; }
+records() { "$@" >"$work/printed" 2>&1; }
 sql() { lurus psql shop-staging --on local -- -Atc "$1"; }
 # Runs the request that `up` has printed.
-page() { no_proxy='*' sh -c "$(grep -o 'curl --insecure --resolve .*' "$work/said") --silent --show-error"; }
+page() { no_proxy='*' sh -c "$(grep -o 'curl --insecure --resolve .*' "$work/printed") --silent --show-error"; }
 
 # The repository is one from before `local` ranges, and the machine reaches its hosts through a VPN.
 taken() {
@@ -28,21 +28,21 @@ taken() {
     ip route add 10.1.0.77 dev vpn table 52
 
     if records lurus up shop-staging; then fail "up succeeded"; fi
-    cat "$work/said"
-    said 'port 5001/tcp, which haproxy-1 needs, is taken by the container published'
-    said 'port 443/tcp, which edge-1 needs, is taken by another program'
-    said 'overlaps the Docker network other'
-    said 'overlaps the route to 10.1.0.77/32 on vpn'
+    cat "$work/printed"
+    printed 'port 5001/tcp, which haproxy-1 needs, is taken by the container published'
+    printed 'port 443/tcp, which edge-1 needs, is taken by another program'
+    printed 'overlaps the Docker network other'
+    printed 'overlaps the route to 10.1.0.77/32 on vpn'
     [ -z "$(owned ps --all)$(owned network ls)" ] || fail "something was started"
     expect 'The whole cluster cannot start' without_rust sh "$folder/secrets.sh"
 }
 
 advice_followed() {
-    grep -o 'LOCAL_PORT_OFFSET=[0-9]*' "$work/said" >>"$folder/secrets/.env"
-    sh -c "$(grep -o 'docker network rm [a-z]*' "$work/said")"
-    records lurus up shop-staging || fail "$(<"$work/said")"
-    said 'overlaps the route to 10.1.0.0/16 on vpn'
-    said https://staging.shop.example.com:10443/
+    grep -o 'LOCAL_PORT_OFFSET=[0-9]*' "$work/printed" >>"$folder/secrets/.env"
+    sh -c "$(grep -o 'docker network rm [a-z]*' "$work/printed")"
+    records lurus up shop-staging || fail "$(<"$work/printed")"
+    printed 'overlaps the route to 10.1.0.0/16 on vpn'
+    printed https://staging.shop.example.com:10443/
     expect 'It runs.' page
     expect 'dev br-' ip route get 10.1.0.11
     expect fresh lurus gen --check
@@ -62,10 +62,10 @@ range_added() {
     unset WITHOUT_LOCAL_RANGE
     expect written lurus gen
     if records lurus up shop-staging; then fail "up succeeded"; fi
-    said 'still has the range 10.1.0.0/24'
-    (cd "$work" && expect '' sh -c "$(grep -o 'docker compose .* down' "$work/said")")
-    records lurus up shop-staging || fail "$(<"$work/said")"
-    if grep warning: "$work/said"; then fail "up warns"; fi
+    printed 'still has the range 10.1.0.0/24'
+    (cd "$work" && expect '' sh -c "$(grep -o 'docker compose .* down' "$work/printed")")
+    records lurus up shop-staging || fail "$(<"$work/printed")"
+    if grep warning: "$work/printed"; then fail "up warns"; fi
     expect 'It runs.' page
     expect 'dev vpn' ip route get 10.1.0.11
     expect 'old data' sql 'TABLE kept'

@@ -27,11 +27,11 @@ blocks() {
         END { exit !found }' "$source/docs/tutorial.md" || fail "the tutorial has no code below '$1'"
 }
 
-# types HEADING [SED]: runs its commands, and keeps their output in `said`.
+# types HEADING [SED]: runs its commands, and keeps their output in `printed`.
 types() {
     local commands
     commands=$(blocks "$1" | sed "${2:-}")
-    bash -ec "$(declare -f cargo); $commands" </dev/null 2>&1 | tee "$work/said" | { grep -v '^ *\(Container\|Volume\) ' || true; }
+    bash -ec "$(declare -f cargo); $commands" </dev/null 2>&1 | tee "$work/printed" | { grep -v '^ *\(Container\|Volume\) ' || true; }
 }
 
 page() { curl --silent --show-error --fail --insecure --noproxy '*' --resolve shop.example.com:443:127.0.0.1 https://shop.example.com/; }
@@ -43,7 +43,7 @@ containers() { docker ps --filter label=com.docker.compose.project=lurus-shop --
 first_start() {
     types 2.
     streams
-    for text in https://shop.example.com/ 'as described' 'It runs.' PostgreSQL index.html; do said "$text"; done
+    for text in https://shop.example.com/ 'as described' 'It runs.' PostgreSQL index.html; do printed "$text"; done
 }
 
 # Only by name, as is `without_images`: both replace images that other tests on the same engine use.
@@ -81,8 +81,8 @@ failover() {
 
 deleted_rows() {
     types 'Delete rows'
-    said 'DELETE 1000'
-    [ "$(grep -cx ' *1000' "$work/said")" = 2 ] || fail "the rows are not back"
+    printed 'DELETE 1000'
+    [ "$(grep -cx ' *1000' "$work/printed")" = 2 ] || fail "the rows are not back"
     expect 'point-in-time recovery from' cargo xtask backup shop --on local --list
 }
 
@@ -119,7 +119,7 @@ colleague() {
     docker volume create --label com.docker.compose.project=lurus-shop lurus-shop_removed-1-data >/dev/null
     refuses 'Docker has data of shop' without_rust sh "$work/clone/generated/shop/local/secrets.sh"
     # It fails if Docker 20 keeps the network.
-    cargo xtask down shop --volumes >"$work/said" 2>&1 || said 'active endpoints'
+    cargo xtask down shop --volumes >"$work/printed" 2>&1 || printed 'active endpoints'
     [ -z "$(owned volume ls)" ] || fail "volumes are left: $(owned volume ls)"
 
     cd "$work/clone"
@@ -129,8 +129,8 @@ colleague() {
     streams
     [ -z "$(git status --porcelain)" ] || fail "git does not ignore $(git status --porcelain)"
     # Compose takes no backup, so `status` may miss the first one.
-    cargo xtask status shop --on local >"$work/said" 2>&1 || true
-    if grep -v -e ^target: -e 'as described' -e 'no backup yet' "$work/said"; then fail "status does not accept what Compose has started"; fi
+    cargo xtask status shop --on local >"$work/printed" 2>&1 || true
+    if grep -v -e ^target: -e 'as described' -e 'no backup yet' "$work/printed"; then fail "status does not accept what Compose has started"; fi
 }
 
 export no_proxy=shop.example.com

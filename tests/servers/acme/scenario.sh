@@ -37,11 +37,11 @@ for file in map(pathlib.Path, sys.argv[2:]):
 END
 }
 
-# says TEXT COMMAND…
-says() {
+# expect_output TEXT COMMAND…
+expect_output() {
     text=$1 && shift
-    "$@" >said.log 2>&1 || echo "exit $?" >>said.log
-    tr '\n' ' ' <said.log | grep -qE "$text" || fail "$* does not say: $text"
+    "$@" >printed.log 2>&1 || echo "exit $?" >>printed.log
+    tr '\n' ' ' <printed.log | grep -qE "$text" || fail "$* does not say: $text"
 }
 
 cat >pebble.json <<END
@@ -62,8 +62,8 @@ REQUESTS_CA_BUNDLE=/test/ca.crt certbot revoke --quiet --no-delete-after-revoke 
     --config-dir revoker --work-dir revoker --logs-dir revoker
 stop_client
 later 7
-says 'recalled certificate web is served, because the order has failed' python3 /etc/acme/client.py order
-says 'recalled certificate web is served' python3 /etc/acme/client.py order
+expect_output 'recalled certificate web is served, because the order has failed' python3 /etc/acme/client.py order
+expect_output 'recalled certificate web is served' python3 /etc/acme/client.py order
 flock /tmp/lock sh -c 'touch held; until [ -e seen ]; do sleep 0.2; done' &
 soon test -e held
 start_client
@@ -77,7 +77,7 @@ echo "a leaked certificate stays valid while there is no other"
 cp $served leaked.pem
 cp -R /etc/tls/web/certbot/*/accounts stolen-accounts
 stop_client
-says 'leaked certificate web is served, because the order has failed.*exit 1' sh /test/replace
+expect_output 'leaked certificate web is served, because the order has failed.*exit 1' sh /test/replace
 is Valid leaked.pem || fail "the certificate that is served is revoked"
 
 echo "the client then replaces and revokes it by itself"
@@ -88,12 +88,12 @@ soon alerts 0
 is Revoked leaked.pem || fail "the leaked certificate is not revoked"
 orders 3
 mkdir thief && mv stolen-accounts thief/accounts
-says 'deactivated.*exit 1' env REQUESTS_CA_BUNDLE=/test/ca.crt certbot certonly --non-interactive --server $ca/dir --webroot --webroot-path /tmp \
+expect_output 'deactivated.*exit 1' env REQUESTS_CA_BUNDLE=/test/ca.crt certbot certonly --non-interactive --server $ca/dir --webroot --webroot-path /tmp \
     --domains shop.test --config-dir thief --work-dir thief --logs-dir thief
 
 echo "the runbook replaces a leaked key"
 cp $served leaked.pem
-says '^replaced and revoked $' sh /test/replace
+expect_output '^replaced and revoked $' sh /test/replace
 [ "$(public_key)" != "$(public_key leaked.pem)" ] || fail "the key is the same"
 { is Valid $served && is Revoked leaked.pem; } || fail "the CA has not revoked the old certificate alone"
 if grep -rqF "$(sed -n '/BEGIN PRIVATE KEY/{n;n;p}' leaked.pem)" /etc/tls; then fail "the old key is still there"; fi
@@ -101,5 +101,5 @@ orders 4
 
 echo "a CA that does not answer has revoked nothing"
 kill $pebble
-says '^warning: the CA does not say whether' sh /test/order-now
+expect_output '^warning: the CA does not say whether' sh /test/order-now
 alerts 0 || fail "a good certificate alerts"

@@ -2,7 +2,7 @@
 # A number stands for a host, and for the Alertmanager on it. NAME is the name of the cluster, and of the container that has the network.
 project=lurus-$NAME
 
-soon() { for _ in $(seq 180); do if "$@" >said 2>&1; then return; fi; sleep 1; done; echo "never true: $*" && cat said && compose 1 logs --tail 20 && return 1; }
+soon() { for _ in $(seq 180); do if "$@" >printed 2>&1; then return; fi; sleep 1; done; echo "never true: $*" && cat printed && compose 1 logs --tail 20 && return 1; }
 compose() { (cd "node-$1" && shift && docker compose "$@"); }
 up() { number=$1 && shift && compose "$number" up --detach --no-deps "$@"; }
 inside() { container=$project-alertmanager-$1-1 && shift && docker exec --interactive "$container" "$@"; }

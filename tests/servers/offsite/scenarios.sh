@@ -17,7 +17,7 @@ with_site() { repository python3 -c "import json, metrics, offsite_upload; site 
 send_wal() { with_site 'offsite_upload.upload_wal(site, set())'; }
 # serve_once WORK: one round of a thread of `offsite serve`.
 serve_once() { with_site "import offsite; offsite.Server(site).$1()"; }
-has_metric() { says 0 "$1" with_site 'print(metrics.text(site, True))'; }
+has_metric() { expect_output 0 "$1" with_site 'print(metrics.text(site, True))'; }
 eventually() {
     local end=$((SECONDS + 300))
     until "$@" 2>/dev/null; do
@@ -42,7 +42,7 @@ restart_receiver() {
 }
 # restores ROWS [TIME]
 restores() {
-    sh recover.sh /tmp/restored /tmp/socket "${2:-}" --archive-mode=off >said 2>&1
+    sh recover.sh /tmp/restored /tmp/socket "${2:-}" --archive-mode=off >printed 2>&1
     PGHOST=/tmp/socket gives "$1" "SELECT string_agg(n::text, ' ' ORDER BY n) FROM marks"
     pg_ctl -s -D /tmp/restored -m immediate stop
     rm -r /tmp/restored
@@ -51,7 +51,7 @@ restores() {
 preflight() {
     env URL=http://127.0.0.1:9000/$name REGION=us-east-1 PASSPHRASE=$passphrase TO= OFFSITE= MONTHLY= "$@" sh /tmp/product/backups/offsite/preflight.sh
 }
-has_book() { says 0 "book $1" backups restore shelf "${@:2}" --yes; }
+has_book() { expect_output 0 "book $1" backups restore shelf "${@:2}" --yes; }
 
 cat >shelf.sh <<'END'
 [ "$1" != copy ] || cp /tmp/book .
@@ -67,29 +67,29 @@ eventually bucket create
 is_unprotected() {
     local before
     before=$(bucket settings)
-    says 1 "$1" offsite protection
+    expect_output 1 "$1" offsite protection
     [ "$(bucket settings)" = "$before" ]
     has_metric "offsite_backup_protected 0"
 }
 
 protection() {
-    says 0 "protection NOT proven, tested never" offsite summary
-    says 1 "has no versioning" offsite live
+    expect_output 0 "protection NOT proven, tested never" offsite summary
+    expect_output 1 "has no versioning" offsite live
     is_unprotected "has no versioning"
-    OFFSITE_KEY_SECRET=wrong says 1 SignatureDoesNotMatch offsite live
-    OFFSITE_KEY=wrong says 1 InvalidAccessKeyId offsite protection
+    OFFSITE_KEY_SECRET=wrong expect_output 1 SignatureDoesNotMatch offsite live
+    OFFSITE_KEY=wrong expect_output 1 InvalidAccessKeyId offsite protection
     describe "site['offsite']['region'] = 'elsewhere'"
-    says 1 "expecting the region us-east-1. Write the bucket's region" offsite live
+    expect_output 1 "expecting the region us-east-1. Write the bucket's region" offsite live
     describe "site['offsite']['region'] = 'us-east-1'"
     bucket versioning
-    says 1 "no backup yet" offsite live
+    expect_output 1 "no backup yet" offsite live
     [ -z "$(bucket versions)" ]
     is_unprotected "can delete versions;"
     protect
-    says 0 "is protected" offsite protection
+    expect_output 0 "is protected" offsite protection
     has_metric "offsite_backup_protected 1"
     with_site "import offsite_state, time; offsite_state.State(site).write('protection.result', time=time.time() - 3 * 86400)"
-    says 0 "NOT proven, tested 3 days ago" offsite summary
+    expect_output 0 "NOT proven, tested 3 days ago" offsite summary
     bucket policy <(sed 's/s3:Delete\*/s3:DeleteBucketPolicy/' /tmp/bucket-policy.json)
     is_unprotected "in a batch"
     bucket policy <(sed 's/s3:Delete\*/s3:DeleteObject*/' /tmp/bucket-policy.json)
@@ -102,19 +102,19 @@ protection() {
 
     name=locked
     describe "site['offsite']['bucket'] = 'locked'"
-    says 1 NoSuchBucket offsite live
+    expect_output 1 NoSuchBucket offsite live
     bucket create
     bucket versioning
     bucket lock
     is_unprotected "can delete versions;"
     protect
-    says 0 "is protected" offsite protection
+    expect_output 0 "is protected" offsite protection
     back_up 1
     offsite live
     describe "site['cluster'] = 'other'"
     for command in live protection take-over "fetch-site 2030-01-01"; do
         # shellcheck disable=SC2086
-        says 1 "copy of the cluster 'test'" offsite $command
+        expect_output 1 "copy of the cluster 'test'" offsite $command
     done
 }
 
@@ -148,22 +148,22 @@ rehearsal() {
     offsite live
     lose_disk
     versions=$(bucket versions)
-    says 0 "once the site runs" offsite fetch-site
-    says 0 "  COMMAND" offsite remind COMMAND
+    expect_output 0 "once the site runs" offsite fetch-site
+    expect_output 0 "  COMMAND" offsite remind COMMAND
     mkdir /tmp/fetched
     cp -a $volume/{offsite,pgbackrest} /tmp/fetched
     back_up 3
     add_row 1
-    says 1 "another repository" offsite live
-    says 1 "another repository" offsite monthly
+    expect_output 1 "another repository" offsite live
+    expect_output 1 "another repository" offsite monthly
     send_wal
-    says 0 "another repository" offsite compare
+    expect_output 0 "another repository" offsite compare
     [ "$(bucket versions)" = "$versions" ]
 
     # After a real loss, the operator may take over before the older backups are downloaded.
     rm -r $volume/{offsite,pgbackrest}
     mv /tmp/fetched/{offsite,pgbackrest} $volume
-    says 0 "has the older backups" offsite take-over
+    expect_output 0 "has the older backups" offsite take-over
     [ "$(labels | wc -l)" = 2 ]
     [ -z "$(offsite remind COMMAND)" ]
     offsite live
@@ -176,9 +176,9 @@ break_in() {
     back_up 1
     add_row 1
     offsite live
-    says 0 "files uploaded: 0" offsite live
+    expect_output 0 "files uploaded: 0" offsite live
     bucket overwrite live/restic/config
-    says 0 "files uploaded: 1" offsite live
+    expect_output 0 "files uploaded: 1" offsite live
     sleep 1
     add_row 2
     send_wal
@@ -191,27 +191,27 @@ break_in() {
     # A new repository leaves the bucket alone, also once it has backups.
     versions=$(bucket versions)
     back_up 9
-    says 1 "another repository" offsite live
+    expect_output 1 "another repository" offsite live
     send_wal
     [ "$(bucket versions)" = "$versions" ]
-    says 1 "add \`--swap\`" offsite can-fetch "$before" "" ""
+    expect_output 1 "add \`--swap\`" offsite can-fetch "$before" "" ""
     stop
     lose_disk
 
-    says 1 "name a time before the break-in" preflight
-    says 1 "before the oldest complete copy" preflight "OFFSITE=$early"
-    says 1 SignatureDoesNotMatch preflight 'OFFSITE_KEY_SECRET=wr"o\ng'
-    says 1 "address and region" preflight REGION=elsewhere
-    says 75 "curl: (7)" preflight URL=http://127.0.0.1:9001/offsite
-    says 1 "another passphrase" preflight "OFFSITE=$before" PASSPHRASE=wrong
-    says 1 "before the oldest backup" preflight "OFFSITE=$before" "TO=$early"
-    says 1 "after the end of that copy" preflight "OFFSITE=$before" "TO=$during"
-    says 0 "The passphrase fits" preflight "OFFSITE=$before"
-    says 1 "was overwritten or deleted at" offsite fetch-site
-    offsite can-fetch "$(grep -oP "offsite '\K[^']+" said)" "" yes
-    says 1 "before the oldest complete copy" offsite fetch-site "$early"
-    says 1 "damaged or overwritten" offsite fetch-site "$during"
-    passphrase=wrong says 1 "another passphrase" offsite fetch-site "$before"
+    expect_output 1 "name a time before the break-in" preflight
+    expect_output 1 "before the oldest complete copy" preflight "OFFSITE=$early"
+    expect_output 1 SignatureDoesNotMatch preflight 'OFFSITE_KEY_SECRET=wr"o\ng'
+    expect_output 1 "address and region" preflight REGION=elsewhere
+    expect_output 75 "curl: (7)" preflight URL=http://127.0.0.1:9001/offsite
+    expect_output 1 "another passphrase" preflight "OFFSITE=$before" PASSPHRASE=wrong
+    expect_output 1 "before the oldest backup" preflight "OFFSITE=$before" "TO=$early"
+    expect_output 1 "after the end of that copy" preflight "OFFSITE=$before" "TO=$during"
+    expect_output 0 "The passphrase fits" preflight "OFFSITE=$before"
+    expect_output 1 "was overwritten or deleted at" offsite fetch-site
+    offsite can-fetch "$(grep -oP "offsite '\K[^']+" printed)" "" yes
+    expect_output 1 "before the oldest complete copy" offsite fetch-site "$early"
+    expect_output 1 "damaged or overwritten" offsite fetch-site "$during"
+    passphrase=wrong expect_output 1 "another passphrase" offsite fetch-site "$before"
     [ ! -e $volume/pgbackrest ]
     offsite fetch-site "$before"
     restores "1 2"
@@ -222,7 +222,7 @@ break_in() {
     offsite fetch-site
     restores "1 2"
     bucket expire /bundle/
-    says 1 "missing or damaged files" offsite fetch-site "$before"
+    expect_output 1 "missing or damaged files" offsite fetch-site "$before"
     restores "1 2"
 }
 
@@ -248,9 +248,9 @@ killed_after_each_write() {
     echo "figures: the upload was killed ${#times[@]} times"
     [ ${#times[@]} -gt 10 ]
     for time in "${times[@]}"; do
-        offsite fetch-site "$time" >said
+        offsite fetch-site "$time" >printed
         restores "$1"
-        backups restore shelf --yes >said
+        backups restore shelf --yes >printed
     done
     offsite fetch-site "$(moment)"
 }
@@ -282,7 +282,7 @@ new_keys() {
     add_row 3
     send_wal
     echo 8 >/tmp/allowed
-    says 124 "sending signal" repository timeout --verbose 25 python3 offsite.py live
+    expect_output 124 "sending signal" repository timeout --verbose 25 python3 offsite.py live
     [ -e /tmp/stalled ]
     rm /tmp/allowed
     offsite fetch-site "$(moment)"
@@ -314,8 +314,8 @@ old_copies() {
     back_up 2
     add_row 4
     offsite monthly
-    says 1 "before the oldest backup" backups can-restore pg "$old" --only
-    says 1 "choose one of $month" offsite can-fetch "" 2001-01 ""
+    expect_output 1 "before the oldest backup" backups can-restore pg "$old" --only
+    expect_output 1 "choose one of $month" offsite can-fetch "" 2001-01 ""
     offsite fetch "" "$month" ""
     offsite fetch "" "$month" ""
     back_up 3
@@ -330,26 +330,26 @@ old_copies() {
     stop
     bucket wipe
     lose_disk
-    says 1 "choose one of $month" preflight MONTHLY=2001-01
-    says 1 "another passphrase" preflight "MONTHLY=$month" PASSPHRASE=wrong
-    says 0 "The passphrase fits" preflight "MONTHLY=$month"
+    expect_output 1 "choose one of $month" preflight MONTHLY=2001-01
+    expect_output 1 "another passphrase" preflight "MONTHLY=$month" PASSPHRASE=wrong
+    expect_output 0 "The passphrase fits" preflight "MONTHLY=$month"
     offsite fetch-site "" "$month"
     restores "1 2"
     has_book 1
 }
 
-is_clean() { offsite compare >said && [ ! -s said ]; }
+is_clean() { offsite compare >printed && [ ! -s printed ]; }
 has_newest_wal() { [ -n "$(bucket versions "$(sql 'SELECT last_archived_wal FROM pg_stat_archiver')")" ]; }
 
 outage() {
     local began
     protect
     back_up 1
-    says 1 "off-site container does not run" backups try shelf
+    expect_output 1 "off-site container does not run" backups try shelf
     offsite serve &
-    eventually says 0 "monthly copy" offsite list
-    says 0 "the off-site copy of pg" backups try pg
-    says 0 "the off-site copy of shelf" backups try shelf
+    eventually expect_output 0 "monthly copy" offsite list
+    expect_output 0 "the off-site copy of pg" backups try pg
+    expect_output 0 "the off-site copy of shelf" backups try shelf
     is_clean
     : >/tmp/requests
     add_row 1
@@ -371,7 +371,7 @@ outage() {
     has_metric "offsite_backup_failing 0"
     gives 0 "SELECT failed_count FROM pg_stat_archiver"
     eventually has_metric "offsite_backup_failing 2"
-    says 0 "cannot be reached" offsite compare
+    expect_output 0 "cannot be reached" offsite compare
     eventually grep "its off-site copy has not" /tmp/tried
     kill -CONT $store
     backups try shelf
@@ -392,10 +392,10 @@ from_s3() {
     sed -i.disk 's|^repo1-path=.*|repo1-path=/test/pgbackrest\nrepo1-type=s3\nrepo1-s3-endpoint=http://127.0.0.1:9000\nrepo1-s3-bucket=former\nrepo1-s3-region=us-east-1\nrepo1-s3-uri-style=path|' pgbackrest.conf
     describe "site['s3'] = site['offsite'] | {'bucket': 'former'}; site['s3_uri_style'] = 'path'"
     restart_receiver
-    PGBACKREST_REPO1_S3_KEY_SECRET=wrong says 1 SignatureDoesNotMatch backups take-over
+    PGBACKREST_REPO1_S3_KEY_SECRET=wrong expect_output 1 SignatureDoesNotMatch backups take-over
     back_up 1
     # SeaweedFS does that in a bucket with versioning.
-    says 1 "as a file" backups renew <<<$'two\none'
+    expect_output 1 "as a file" backups renew <<<$'two\none'
     add_row 1
     old=$(moment)
     add_row 2
@@ -405,14 +405,14 @@ from_s3() {
     sed s/retention-full=1/retention-full=9/ pgbackrest.conf.disk >pgbackrest.conf
     describe "site['formerly_s3'], site['s3'] = site['offsite'], None"
     restart_receiver
-    says 1 "has no backups of test" backups check
+    expect_output 1 "has no backups of test" backups check
     describe "site['formerly_s3']['bucket'] = 'former'"
-    says 0 "moved pgbackrest" backups check
+    expect_output 0 "moved pgbackrest" backups check
     add_row 3
     back_up 2
-    says 0 "still being imported" offsite compare
+    expect_output 0 "still being imported" offsite compare
     offsite import
-    says 0 "remove \`.formerly_s3" offsite compare
+    expect_output 0 "remove \`.formerly_s3" offsite compare
     [ "$(bucket versions)" = "$versions" ]
     offsite live
     stop
@@ -431,8 +431,8 @@ from_s3() {
     back_up 5
     describe "site['formerly_s3'] = site.pop('later')"
     backups check
-    says 1 "cannot be added to the newer ones" offsite import
-    says 0 "keep that bucket" offsite compare
+    expect_output 1 "cannot be added to the newer ones" offsite import
+    expect_output 0 "keep that bucket" offsite compare
     has_book 5
     restores "1 2 3"
 }
@@ -452,31 +452,31 @@ second_attempt() {
     send_wal
     segment=$(sql 'SELECT last_archived_wal FROM pg_stat_archiver')
     stop
-    says 0 "is not used" offsite fetch-site
+    expect_output 0 "is not used" offsite fetch-site
     versions=$(bucket versions)
     lose_disk
 
-    says 9 Downloads with_site "import offsite_restore, os
+    expect_output 9 Downloads with_site "import offsite_restore, os
 rename = os.rename
 os.rename = lambda old, new: os._exit(9) if new == '$volume/restic' else rename(old, new)
 offsite_restore.fetch_for_site(site)"
-    says 1 "a restore was interrupted" offsite live
+    expect_output 1 "a restore was interrupted" offsite live
     offsite fetch-site "" "$(date +%Y-%m)"
     backups check
     serve_once copies
     [ "$(bucket versions)" = "$versions" ]
-    says 0 "Downloads the live copy" offsite fetch-site
+    expect_output 0 "Downloads the live copy" offsite fetch-site
     has_book 2
 
     bucket delete "$segment"
-    says 1 "WAL of the off-site copy was deleted at" offsite fetch-site
-    offsite fetch-site "$(grep -oP "offsite '\K[^']+" said)"
+    expect_output 1 "WAL of the off-site copy was deleted at" offsite fetch-site
+    offsite fetch-site "$(grep -oP "offsite '\K[^']+" printed)"
     restores "1 2"
 
     start
     add_row 3
-    says 0 "is not used" offsite fetch-site
-    says 0 "is complete" offsite take-over
+    expect_output 0 "is not used" offsite fetch-site
+    expect_output 0 "is complete" offsite take-over
     offsite can-fetch "" "" ""
 }
 
@@ -488,7 +488,7 @@ killed_download() {
     printf '#!/bin/sh\nkill -KILL $PPID\n' >/tmp/killer/rclone
     chmod +x /tmp/killer/rclone
     with_site "offsite_upload.State(site).write('alive')"
-    says 1 "killed by signal 9" backups try shelf &
+    expect_output 1 "killed by signal 9" backups try shelf &
     test=$!
     eventually test -e $volume/offsite/request.json
     PATH=/tmp/killer:$PATH serve_once downloads
@@ -501,7 +501,7 @@ monthly_of_groups() {
     protect
     back_up 1
     # A restore of Citus asks for a group that may never have existed.
-    says 0 "[]" python3 -c "import stanza; print(stanza.info('pg-worker-1')['backup'])"
+    expect_output 0 "[]" python3 -c "import stanza; print(stanza.info('pg-worker-1')['backup'])"
     for kind in archive backup; do cp -a "$root/$kind/pg" "$root/$kind/pg-worker-1"; done
     describe "site['stores']['pg']['archives'].append('pg-worker-1')"
     touch -d '10 minutes ago' "$root"/backup/pg/*F/backup.manifest "$root"/archive/pg/*/*/*
@@ -509,10 +509,10 @@ monthly_of_groups() {
     offsite live
     serve_once copies
     has_metric "offsite_backup_failing 0"
-    says 1 "not every group of pg" offsite monthly
+    expect_output 1 "not every group of pg" offsite monthly
     [ -z "$(bucket versions monthly/)" ]
     add_row 1
-    says 0 "the monthly copy" serve_once copies
+    expect_output 0 "the monthly copy" serve_once copies
 }
 
 # A restore leaves the older backups in the bucket, unless it needs them. They follow before the next upload.
@@ -536,14 +536,14 @@ only_needed() {
     RECOVERY_TARGET=$old offsite fetch-site
     restores 1 "$old"
     : >/tmp/requests
-    says 0 "once the site runs" offsite fetch-site
-    says 1 0 grep -c -e "$first/" -e /000000010000000000000002- /tmp/requests
+    expect_output 0 "once the site runs" offsite fetch-site
+    expect_output 1 0 grep -c -e "$first/" -e /000000010000000000000002- /tmp/requests
     restores "1 2 3"
     start
     backups copy pg
-    says 0 "has the older backups" serve_once copies
+    expect_output 0 "has the older backups" serve_once copies
     offsite take-over
-    says 1 0 grep -c "^DELETE.*pgbackrest" /tmp/requests
+    expect_output 1 0 grep -c "^DELETE.*pgbackrest" /tmp/requests
     restores 1 "$old"
 
     # The newest backup is on a timeline that a restore has abandoned.
@@ -552,7 +552,7 @@ only_needed() {
     start
     add_row 4
     send_wal
-    says 0 "older backups are needed too" offsite fetch-site "$(moment)"
+    expect_output 0 "older backups are needed too" offsite fetch-site "$(moment)"
     restores "1 4"
 
     # The full backup under the newest one was damaged before its upload.
@@ -562,7 +562,7 @@ only_needed() {
     describe "site['stores']['pg']['full_seconds'] = 86400"
     backups copy pg
     offsite live
-    says 0 "is damaged" offsite fetch-site "$(moment)"
+    expect_output 0 "is damaged" offsite fetch-site "$(moment)"
     USE_OLDER_BACKUP=yes restores "1 4"
 }
 
@@ -573,7 +573,7 @@ kms() {
     protect
     back_up 1
     offsite live
-    says 0 "files uploaded: 0" offsite live
+    expect_output 0 "files uploaded: 0" offsite live
     touch /tmp/busy
     with_site "offsite_upload.State(site).write('alive', time=2**40)"
     backups try pg &
@@ -587,8 +587,8 @@ kms() {
     has_metric "backup_restore_duration_seconds{store=\"pg\"} $(with_site "state = offsite_upload.State(site)
 assert state.restore_seconds('pg') > state.read('download')['seconds'] > 5
 print(state.restore_seconds('pg'))")"
-    says 0 "s with the download" offsite list
-    says 0 '"passed": true' offsite list json
+    expect_output 0 "s with the download" offsite list
+    expect_output 0 '"passed": true' offsite list json
 }
 
 # small_wal_files: FILES files that are named like the WAL segments from the 256th on.
@@ -649,7 +649,7 @@ memory() {
     head -c 250M /dev/urandom >$volume/restic/data/00/large
     measured "the first upload" "offsite.main(['live'])"
     measured "an unchanged upload" "offsite.main(['live'])"
-    says 0 "files uploaded: 0" offsite live
+    expect_output 0 "files uploaded: 0" offsite live
     measured "a download" "bucket = d.Bucket(site); whole = d.Download(site, bucket, d.find(site, bucket), '$volume/side/whole'); whole.keys(); whole.rest()"
 }
 

@@ -20,7 +20,7 @@ has() { grep -qxF "$1" spec/images.toml || fail "there is no line $1 in: $(<spec
 refused() {
     local before
     before=$(<spec/images.toml)
-    if "$COMMANDS" "$@" >said 2>&1; then fail "$* succeeds"; fi
+    if "$COMMANDS" "$@" >printed 2>&1; then fail "$* succeeds"; fi
     [[ $(<spec/images.toml) == "$before" ]] || fail "$* has changed the file"
 }
 clean_up() {
@@ -52,7 +52,7 @@ nginx = "nginx:1.30.9-alpine"
 web = "$REGISTRY/app:1"
 END
 refused images --pin
-[[ $(grep -c 'not found' said) == 2 ]] || fail "not both missing images are named: $(<said)"
+[[ $(grep -c 'not found' printed) == 2 ]] || fail "not both missing images are named: $(<printed)"
 push $hub/$postgres
 refused images --pin
 push $hub/redis:one

@@ -14,8 +14,8 @@ up() { compose "$1" up --detach --no-deps "${@:2}"; }
 fail() { echo "$1" && compose 1 logs --tail 30 && exit 1; }
 soon() {
     local end=$((SECONDS + 180))
-    until "$@" >said 2>&1; do
-        [ $SECONDS -lt $end ] || fail "never true: $*: $(<said)"
+    until "$@" >printed 2>&1; do
+        [ $SECONDS -lt $end ] || fail "never true: $*: $(<printed)"
         sleep 1
     done
 }

@@ -33,25 +33,25 @@ create() {
   pg_ctl -D data -s -l server.log start
   LC_ALL=C pg_controldata data | sed -n 's/^Database system identifier: *//p'
 }
-says() {
+expect_output() {
   expected=$1
   shift
-  said=$(python3 backups.py "$@" 2>&1) || true
-  case $said in *"$expected"*) ;; *) echo "$*: expected '$expected', got: $said" >&2 && exit 1 ;; esac
+  printed=$(python3 backups.py "$@" 2>&1) || true
+  case $printed in *"$expected"*) ;; *) echo "$*: expected '$expected', got: $printed" >&2 && exit 1 ;; esac
 }
 systems() { pgbackrest info --output=json | grep -o '"system-id":[0-9]*' | cut -d : -f 2 | paste -s -d ' ' -; }
 
 first=$(create)
-says 'is complete' copy pg
+expect_output 'is complete' copy pg
 stop
 rm -r data
 second=$(create)
-says "holds database system $first (PostgreSQL $(cat data/PG_VERSION)), but the running one is $second" copy pg
-says "backups.py adopt pg $second" adopt pg 1
+expect_output "holds database system $first (PostgreSQL $(cat data/PG_VERSION)), but the running one is $second" copy pg
+expect_output "backups.py adopt pg $second" adopt pg 1
 [ "$(systems)" = "$first" ]
-says 'is complete' adopt pg "$second"
+expect_output 'is complete' adopt pg "$second"
 [ "$(systems)" = "$first $second" ]
 
-says 'the repository is empty' start-over
-says 'is complete' copy pg
+expect_output 'the repository is empty' start-over
+expect_output 'is complete' copy pg
 [ "$(systems)" = "$second" ]

@@ -11,12 +11,12 @@ cli() { timeout 10 redis-cli --tls --cacert tls/ca.crt -h "10.0.1.1$1" -p "$2" "
 server() { cli "$1" 6389 "${@:2}"; }
 sentinel() { cli "$1" 26379 "${@:2}"; }
 with() { REDISCLI_AUTH=$1 REDIS_PASSWORD=$1 "${@:2}"; } # PASSWORD COMMAND…
-says() { [[ $("${@:2}") == *"$1"* ]]; }                  # TEXT COMMAND…
-expect() { says "$@" || fail "\`${*:2}\` does not say $1, but: $("${@:2}")"; }
+expect_output() { [[ $("${@:2}") == *"$1"* ]]; }                  # TEXT COMMAND…
+expect() { expect_output "$@" || fail "\`${*:2}\` does not say $1, but: $("${@:2}")"; }
 soon() {
     local until=$((SECONDS + 90))
     while ((SECONDS < until)); do
-        if says "$@"; then return; fi
+        if expect_output "$@"; then return; fi
         sleep 0.2
     done
     expect "$@"

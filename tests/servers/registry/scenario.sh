@@ -13,9 +13,9 @@ has() { [ "$(tags)" = "$1" ] || fail "the host has the tags '$(tags)', not '$1':
 pull() { rm -rf $state/next && cp -r "releases/$1" $state/next && sh pull.sh; }
 release() { pull "$1" && sh $state/next/rollout.sh put; }
 refused() {
-    local said
-    if said=$("${@:2}" 2>&1); then fail "${*:2} succeeds"; fi
-    [[ ${said##*$'\n'} == *"$1"* ]] || fail "the last line does not say '$1': $said"
+    local printed
+    if printed=$("${@:2}" 2>&1); then fail "${*:2} succeeds"; fi
+    [[ ${printed##*$'\n'} == *"$1"* ]] || fail "the last line does not say '$1': $printed"
 }
 clean_up() {
     kill "$server"

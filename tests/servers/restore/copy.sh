@@ -32,43 +32,43 @@ PGPORT=5433 sql "CREATE ROLE production; CREATE ROLE app; CREATE EXTENSION postg
     CREATE USER MAPPING FOR production SERVER billing OPTIONS (user 'it', password 'THE_KEY');
     CREATE SUBSCRIPTION feed CONNECTION 'password=THE_KEY' PUBLICATION none WITH (connect = false)"
 sql 'CREATE TABLE old AS SELECT 1' "ALTER DATABASE shop SET search_path = public, \"It's\"" 'REVOKE TEMPORARY ON DATABASE shop FROM PUBLIC'
-PGPORT=5433 says 1 'visits refers to the rows of public.sessions' copy inspect '' sessions
-PGPORT=5433 says 1 'There is no table sesions' copy inspect '' sesions
-PGPORT=5433 says 0 'are not copied: public.users_before_2, public.users_restored' copy inspect '' $'sessions\npublic.visits'
+PGPORT=5433 expect_output 1 'visits refers to the rows of public.sessions' copy inspect '' sessions
+PGPORT=5433 expect_output 1 'There is no table sesions' copy inspect '' sesions
+PGPORT=5433 expect_output 0 'are not copied: public.users_before_2, public.users_restored' copy inspect '' $'sessions\npublic.visits'
 PGPORT=5433 copy send '' $'sessions\npublic.visits' >dump
 PGPORT=5433 copy send-schema '' >schema
-says 1 0 grep -c CONFIDENTIAL schema
-says 1 0 grep -c THE_KEY dump
+expect_output 1 0 grep -c CONFIDENTIAL schema
+expect_output 1 0 grep -c THE_KEY dump
 scrub="UPDATE users SET email = id || '@example.com' -- without a semicolon"
 
 echo "--- refusals change nothing"
-says 1 'There is no database shpo' copy inspect shpo
-says 0 'set size=' copy inspect ''
-says 1 'free some space' copy check shop 900000000000000
-says 0 'replaces shop' copy check '' 1000 "$scrub"
-says 1 'cut off' copy receive shop </dev/null
-says 1 'cut off' copy receive shop "$scrub" < <(sed /CONFIDENTIAL500/q dump)
-says 1 'column "mail"' copy receive shop 'UPDATE users SET mail = NULL' <dump
-says 1 'did not commit' copy receive shop "BEGIN; $scrub" <dump
-says 1 'has changed no row' copy receive shop '-- UPDATE users SET email = NULL' <dump
-says 1 'No row was copied' copy rehearse shop "$scrub"$'\n; UPDATE users SET mail = NULL' <schema
+expect_output 1 'There is no database shpo' copy inspect shpo
+expect_output 0 'set size=' copy inspect ''
+expect_output 1 'free some space' copy check shop 900000000000000
+expect_output 0 'replaces shop' copy check '' 1000 "$scrub"
+expect_output 1 'cut off' copy receive shop </dev/null
+expect_output 1 'cut off' copy receive shop "$scrub" < <(sed /CONFIDENTIAL500/q dump)
+expect_output 1 'column "mail"' copy receive shop 'UPDATE users SET mail = NULL' <dump
+expect_output 1 'did not commit' copy receive shop "BEGIN; $scrub" <dump
+expect_output 1 'has changed no row' copy receive shop '-- UPDATE users SET email = NULL' <dump
+expect_output 1 'No row was copied' copy rehearse shop "$scrub"$'\n; UPDATE users SET mail = NULL' <schema
 copy rehearse shop "$scrub"$'\n; SELECT 1 / count(*) FROM users' <schema
-says 1 'copy it again' copy swap shop 1
+expect_output 1 'copy it again' copy swap shop 1
 gives 1 'TABLE old'
 
 echo "--- no file of the destination ever has an original value"
-says 0 'public.users: 1000 of 1000 rows changed or deleted; not fired: remember' copy load '' "$scrub" <dump
+expect_output 0 'public.users: 1000 of 1000 rows changed or deleted; not fired: remember' copy load '' "$scrub" <dump
 loaded=$(found copy)
 gives 1 'TABLE old'
-for _ in 1 2; do says 0 'shop is the copy now' copy swap '' "$loaded"; done
+for _ in 1 2; do expect_output 0 'shop is the copy now' copy swap '' "$loaded"; done
 PGDATABASE=postgres gives f "SELECT datallowconn FROM pg_database WHERE datname = 'shop_before_copy'"
-sh "$PWD/differences.sh" >said
-if grep -E 'before_copy|citext' said; then exit 1; fi
+sh "$PWD/differences.sh" >printed
+if grep -E 'before_copy|citext' printed; then exit 1; fi
 PGUSER=app gives '1|0|1' "UPDATE users SET email = email WHERE id = 1" 'SELECT own, (SELECT count(*) FROM sessions), (SELECT count(*) FROM history) FROM prices_before'
 sql CHECKPOINT
 # Without a stanza, all WAL is still here.
-grep -rsl CONFIDENTIAL "$volume" /tmp/server.log >said || true
-[[ ! -s said ]]
+grep -rsl CONFIDENTIAL "$volume" /tmp/server.log >printed || true
+[[ ! -s printed ]]
 PGUSER=monitor gives 1000 "SELECT count(*) FROM emails WHERE email LIKE '%@example.com'"
 PGUSER=app gives 1001 'INSERT INTO users DEFAULT VALUES RETURNING id' 'ALTER TABLE events ADD more int' 'DROP TYPE mood, pair, positive' 'DROP SEQUENCE free'
 PGUSER=app gives 'app|\x61|f' "SELECT who(), lo_get(7), has_database_privilege('monitor', 'shop', 'TEMPORARY') FROM notes"
@@ -77,7 +77,7 @@ echo "--- again, without scrubbing: nobody gets in while it loads"
 {
     cat dump
     until gives 1 "SELECT 1 FROM pg_database WHERE datname = '_restore_incoming'"; do sleep 0.1; done
-    PGUSER=app PGDATABASE=_restore_incoming says 2 'too many connections' sql 'TABLE users' >&2
+    PGUSER=app PGDATABASE=_restore_incoming expect_output 2 'too many connections' sql 'TABLE users' >&2
 } | copy receive shop
 PGUSER=app gives CONFIDENTIAL1 'SELECT email FROM users WHERE id = 1'
 gives '{postgres,shop,shop_before_copy}' 'SELECT array_agg(datname ORDER BY datname) FROM pg_database WHERE NOT datistemplate'

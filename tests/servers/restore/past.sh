@@ -12,13 +12,13 @@ good=$(now)
 sql 'DELETE FROM orders'
 
 echo "--- queries and dumps"
-says 1 'add --to TIME' in_past 'SELECT 1'
-says 1 'add --to TIME' restore check-table '' orders ''
+expect_output 1 'add --to TIME' in_past 'SELECT 1'
+expect_output 1 'add --to TIME' restore check-table '' orders ''
 restore recover "$good"
-says 0 1000 in_past 'SELECT count(*) FROM orders'
-says 1 'read-only' in_past 'DELETE FROM orders'
-says 0 "set to=$good" restore check-table '' orders ''
-says 1 'Did you mean orders?' restore check-dump '' ordres ''
+expect_output 0 1000 in_past 'SELECT count(*) FROM orders'
+expect_output 1 'read-only' in_past 'DELETE FROM orders'
+expect_output 0 "set to=$good" restore check-table '' orders ''
+expect_output 1 'Did you mean orders?' restore check-dump '' ordres ''
 restore dump '' orders '' >dump
 createdb copy
 pg_restore -d copy dump
@@ -29,7 +29,7 @@ echo "--- it starts again after a restart of the container, whose new server may
 pg_ctl -D "$past/data" -s -m immediate stop
 head -n 1 "$PGDATA/postmaster.pid" >"$past/data/postmaster.pid"
 started=$(sql 'SELECT pg_postmaster_start_time()')
-says 0 1000 in_past 'SELECT count(*) FROM orders'
+expect_output 0 1000 in_past 'SELECT count(*) FROM orders'
 gives "$started" 'SELECT pg_postmaster_start_time()'
 
 echo "--- it expires, and gives way when the disk fills"
@@ -39,11 +39,11 @@ restore recover "$good"
 leave_free() { rm -f "$volume/ballast" && fallocate -l "$(($(df -Pm "$volume" | awk 'NR == 2 { print $4 }') - $1))M" "$volume/ballast"; }
 leave_free 300
 until_gone "$past"
-says 1 'free some space' restore check-recover "$good"
-says 1 'pg-1: This needs' restore check-room pg-1 100000000
+expect_output 1 'free some space' restore check-recover "$good"
+expect_output 1 'pg-1: This needs' restore check-room pg-1 100000000
 # Room for the backup, but not for its WAL too.
 leave_free $((384 + $(pgbackrest info --output=json | python3 -c 'import json, sys; print(json.load(sys.stdin)[0]["backup"][0]["info"]["size"] >> 20)') + 6))
-says 1 'The recovery was given up' restore recover "$good"
+expect_output 1 'The recovery was given up' restore recover "$good"
 [[ ! -e $past ]]
 rm "$volume/ballast"
 
@@ -83,6 +83,6 @@ on_replica fits
 sql 'INSERT INTO orders VALUES (1), (2)'
 later=$(now)
 sql 'DROP TABLE orders'
-says 0 'is back with 2 rows' on_replica table shop orders "$later"
-says 0 'shop is back under' on_replica database shop ''
+expect_output 0 'is back with 2 rows' on_replica table shop orders "$later"
+expect_output 0 'shop is back under' on_replica database shop ''
 PGDATABASE=shop_restored gives 2 'SELECT count(*) FROM orders'

@@ -49,8 +49,8 @@ sql 'INSERT INTO orders VALUES (-1)'
 pgbackrest check
 [[ $(history 2) == "$real" && $(history 3) == '# skipped'* ]]
 [[ $(rows "$moment") == 1000 && $(rows '') == 1 ]]
-says 0 'Every timeline in the WAL archive of pg has its history' restore repair-history
-if grep Rebuilt said; then exit 1; fi
+expect_output 0 'Every timeline in the WAL archive of pg has its history' restore repair-history
+if grep Rebuilt printed; then exit 1; fi
 
 echo "--- a history replaces a placeholder, but no other history"
 late=$PGDATA/late
@@ -59,16 +59,16 @@ printf '1\t0/1000028\tno recovery target specified\n' | tee "$late"/0000000{2,3}
 sh /etc/pgbackrest/push.sh "$late/00000003.history"
 [[ $(history 3) == "$(<"$late/00000003.history")" ]]
 # Timeline 2 is a former one here, and then the newest.
-says 0 'with another history' sh /etc/pgbackrest/push.sh "$late/00000002.history"
+expect_output 0 'with another history' sh /etc/pgbackrest/push.sh "$late/00000002.history"
 rm "$late/00000003.history"
-says 45 'with another history' sh /etc/pgbackrest/push.sh "$late/00000002.history"
+expect_output 45 'with another history' sh /etc/pgbackrest/push.sh "$late/00000002.history"
 [[ $(history 2) == "$real" ]]
 rm /tmp/archive-away
 
 echo "--- a history that an earlier release has overwritten is found and rebuilt"
 pgbackrest archive-push --no-archive-async "$PGDATA/pg_wal/00000002.history"
-says 1 'restore.py repair-history' rows "$moment"
-says 0 'Rebuilt the history of timeline 2' restore repair-history
+expect_output 1 'restore.py repair-history' rows "$moment"
+expect_output 0 'Rebuilt the history of timeline 2' restore repair-history
 [[ $(history 2) == "$real" && $(rows "$moment") == 1000 ]]
 
 echo "--- a waiting placeholder does not lift the limit of the WAL queue"
@@ -77,6 +77,6 @@ sql 'INSERT INTO orders VALUES (-2)' 'SELECT pg_switch_wal()'
 eventually test -s /tmp/archive-away
 sed -i 's/^archive-push-queue-max=.*/archive-push-queue-max=1MiB/' /etc/pgbackrest/pgbackrest.conf
 rm /tmp/archive-away
-says 0 'dropped WAL file' sh /etc/pgbackrest/push.sh "$PGDATA/pg_wal/00000002.history"
+expect_output 0 'dropped WAL file' sh /etc/pgbackrest/push.sh "$PGDATA/pg_wal/00000002.history"
 repository_is back
 [[ $(history 2) == "$real" ]]

@@ -11,7 +11,7 @@ SELECT format('SELECT %L || it::text FROM ONLY %s AS it', oid::regclass, oid::re
 WHERE relkind IN ('r', 'm') AND oid >= 16384 AND relname !~ '_before$' \gexec
 SQL
 }
-is_as_before() { schema | diff before.sql - >said && [[ $(rows) == "$digest" ]]; }
+is_as_before() { schema | diff before.sql - >printed && [[ $(rows) == "$digest" ]]; }
 each() { while read -r table; do printf "$1;" "\"$table\""; done <<<"$names"; }
 
 # The source of the tests of `move` is in every dump too.

@@ -35,19 +35,19 @@ sql() { psql -qAtX -v ON_ERROR_STOP=1 "${@/#/--command=}"; }
 labels() { pgbackrest info | sed -n 's/.* backup: //p'; }
 start() { pg_ctl -s -t 600 -l /tmp/server.log start; }
 stop() { pg_ctl -s -t 600 stop; }
-trap 'echo "FAILED in line $LINENO ${BASH_LINENO[*]}: $(cat said)" >&2' ERR
-# says CODE TEXT COMMAND...
-says() {
+trap 'echo "FAILED in line $LINENO ${BASH_LINENO[*]}: $(cat printed)" >&2' ERR
+# expect_output CODE TEXT COMMAND...
+expect_output() {
     local code=0
-    "${@:3}" >said 2>&1 || code=$?
-    [[ $code == "$1" ]] && grep -F -- "$2" said
+    "${@:3}" >printed 2>&1 || code=$?
+    [[ $code == "$1" ]] && grep -F -- "$2" printed
 }
 # gives VALUE STATEMENT...
-gives() { sql "${@:2}" >said 2>&1 && [[ $(<said) == "$1" ]]; }
+gives() { sql "${@:2}" >printed 2>&1 && [[ $(<printed) == "$1" ]]; }
 restore() { python3 /etc/pgbackrest/restore.py "$@"; }
 now() { sql 'SELECT now()'; }
 # found NAME: the value that the last command has set for the runner.
-found() { sed -n "s/^set $1=//p" said; }
+found() { sed -n "s/^set $1=//p" printed; }
 
 touch /tmp/kept
 sh link.sh /tmp/link

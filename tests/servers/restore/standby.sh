@@ -78,7 +78,7 @@ echo "--- so does the former primary after pg_rewind, which leaves it its abando
 stop_standby
 rm -r "$standby"
 mv "$volume/former" "$standby"
-pg_rewind --target-pgdata="$standby" --source-server=dbname=postgres --no-sync 2>said
+pg_rewind --target-pgdata="$standby" --source-server=dbname=postgres --no-sync 2>printed
 touch "$standby/standby.signal"
 start_standby
 eventually streams

@@ -9,8 +9,8 @@ switch() { PREPARED=$1 sh /etc/pgbackrest/restore.sh --yes "$2"; }
 sql 'CREATE TABLE orders (id int)'
 # As if an image with another ICU had written it.
 sql "CREATE COLLATION former (provider = icu, locale = 'en', version = '1')" 'CREATE TABLE words (word text COLLATE former PRIMARY KEY)'
-says 0 'collation former has the version 1,' sh "$PWD/differences.sh"
-grep 'procedure refresh-collations pg$' said
+expect_output 0 'collation former has the version 1,' sh "$PWD/differences.sh"
+grep 'procedure refresh-collations pg$' printed
 backups copy pg
 older=$(labels)
 fail_over() {
@@ -31,20 +31,20 @@ add 3
 export PGBACKREST_JOB_RETRY=0
 echo "--- a damaged backup falls back to the one before it, but fails the restore test"
 for bundle in "$volume/pgbackrest/backup/pg/$(labels | tail -n 1)"/bundle/*; do dd if=/dev/zero of="$bundle" bs=1k count=64 conv=notrunc status=none; done
-says 1 'could not be restored' backups try pg
-says 0 'serves during the recovery' restore check-disk "$first"
-says 0 "is damaged, so $older" restore prepare "$first" one
+expect_output 1 'could not be restored' backups try pg
+expect_output 0 'serves during the recovery' restore check-disk "$first"
+expect_output 0 "is damaged, so $older" restore prepare "$first" one
 has '{1,2,3}'
 add 4
 restore check-switch one
-says 1 'has been deleted meanwhile' restore check-switch another
+expect_output 1 'has been deleted meanwhile' restore check-switch another
 
 echo "--- the switch copies nothing, keeps the replaced data, and can be repeated"
 stop
-says 0 'PostgreSQL is back' switch one "$first"
-grep 'shop is reindexed' said
+expect_output 0 'PostgreSQL is back' switch one "$first"
+grep 'shop is reindexed' printed
 date -d "$(found restored.pg | grep '+00$' || echo none)"
-if grep copied said; then exit 1; fi
+if grep copied printed; then exit 1; fi
 [[ -e $volume/replaced/PG_VERSION ]]
 # Patroni would keep a limit that has been lowered since.
 pg_controldata | grep -E '^max_connections setting: +20$'
@@ -64,8 +64,8 @@ add 6
 fail_over
 add 7
 stop
-says 0 'PostgreSQL is back' switch two ''
-if grep copied said; then exit 1; fi
+expect_output 0 'PostgreSQL is back' switch two ''
+if grep copied printed; then exit 1; fi
 start
 has '{1,2,5,6,7}'
 restore clean-up
@@ -79,7 +79,7 @@ pgbackrest check
 segment=$(find "$volume/pgbackrest/archive" -name "$segment-*")
 cp "$segment" segment
 echo damaged >"$segment"
-says 1 'damaged' restore prepare "$moment" three
+expect_output 1 'damaged' restore prepare "$moment" three
 [[ ! -e $volume/recovered ]]
 has '{1,2,5,6,7,8,9}'
 cp segment "$segment"
@@ -88,16 +88,16 @@ echo "--- Patroni's store does not answer"
 mkdir /tmp/bin
 printf '#!/bin/sh\nexit 1\n' >/tmp/bin/patronictl
 chmod +x /tmp/bin/patronictl
-PATH=/tmp/bin:$PATH says 1 'Without a quorum there' env --chdir /etc/pgbackrest python3 -c 'import whole; whole.PATRONI = "/"; whole.check_disk("")'
+PATH=/tmp/bin:$PATH expect_output 1 'Without a quorum there' env --chdir /etc/pgbackrest python3 -c 'import whole; whole.PATRONI = "/"; whole.check_disk("")'
 
 echo "--- without room, the prompt says so, and the live data is overwritten"
 fallocate -l "$(($(df -Pm "$volume" | awk 'NR == 2 { print $4 }') - 400))M" "$volume/ballast"
-says 0 'is down for the whole recovery' restore check-disk "$moment"
-says 1 'Nothing was stopped' restore prepare "$moment" four
+expect_output 0 'is down for the whole recovery' restore check-disk "$moment"
+expect_output 1 'Nothing was stopped' restore prepare "$moment" four
 restore prepare "$moment" four yes
 stop
-says 1 'invalid option' sh /etc/pgbackrest/restore.sh --yes "$moment" --mistyped
+expect_output 1 'invalid option' sh /etc/pgbackrest/restore.sh --yes "$moment" --mistyped
 [[ -e $PGDATA/global/pg_control ]]
-says 0 'copied' switch four "$moment"
+expect_output 0 'copied' switch four "$moment"
 start
 has '{1,2,5,6,7,8}'

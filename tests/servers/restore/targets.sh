@@ -10,39 +10,39 @@ add() { sql "INSERT INTO orders VALUES ($1)" 'SELECT now()'; }
 has() { gives "$1" 'SELECT array_agg(id ORDER BY id) FROM orders'; }
 # returns TARGET ROWS: from a stopped server.
 returns() {
-    says 0 'PostgreSQL is back' sh /etc/pgbackrest/restore.sh --yes "$1"
+    expect_output 0 'PostgreSQL is back' sh /etc/pgbackrest/restore.sh --yes "$1"
     start
     has "$2"
 }
 
 sql 'CREATE TABLE orders (id int)'
-says 1 'no backup' restore check-all ''
+expect_output 1 'no backup' restore check-all ''
 echo 'first page' >/tmp/book
 for store in pg shelf; do repository python3 /tmp/0.3.0/backups.py copy $store; done
 sleep 1
 first=$(add 1)
 
 echo "--- refusals"
-says 1 'in the future' restore check-all '2999-01-01 00:00:00+00'
-says 1 'before the oldest backup' restore check-all '2001-01-01 00:00:00+00'
-grep '^  from 20.* to 20' said
-says 1 'is not a time' restore check-all soon
-says 1 'stop all members first' sh /etc/pgbackrest/restore.sh --yes "$first"
+expect_output 1 'in the future' restore check-all '2999-01-01 00:00:00+00'
+expect_output 1 'before the oldest backup' restore check-all '2001-01-01 00:00:00+00'
+grep '^  from 20.* to 20' printed
+expect_output 1 'is not a time' restore check-all soon
+expect_output 1 'stop all members first' sh /etc/pgbackrest/restore.sh --yes "$first"
 for store in pg shelf; do
-    says 1 'another passphrase' repository env PGBACKREST_REPO1_CIPHER_PASS=two python3 backups.py can-restore $store ''
+    expect_output 1 'another passphrase' repository env PGBACKREST_REPO1_CIPHER_PASS=two python3 backups.py can-restore $store ''
 done
 cp -r /etc/pgbackrest /small/program
 sed -i 's|^pg1-path=.*|pg1-path=/small/pgdata|' /small/program/pgbackrest.conf
-says 1 'free some space' python3 /small/program/restore.py check-disk "$first"
-says 1 'Check that the repository runs' env PGBACKREST_REPO1_HOST_PORT=1 PGBACKREST_IO_TIMEOUT=1 python3 /etc/pgbackrest/restore.py check-all ''
+expect_output 1 'free some space' python3 /small/program/restore.py check-disk "$first"
+expect_output 1 'Check that the repository runs' env PGBACKREST_REPO1_HOST_PORT=1 PGBACKREST_IO_TIMEOUT=1 python3 /etc/pgbackrest/restore.py check-all ''
 
 echo "--- another store: the chosen backup is tested, and outlives its retention"
-says 1 'no backup of shelf from that time' backups can-restore shelf '2001-01-01 00:00:00+00'
-says 0 'passed a restore test' backups can-restore shelf ''
-chosen=$(sed -n 's/^set backup=//p' said)
+expect_output 1 'no backup of shelf from that time' backups can-restore shelf '2001-01-01 00:00:00+00'
+expect_output 0 'passed a restore test' backups can-restore shelf ''
+chosen=$(sed -n 's/^set backup=//p' printed)
 echo torn >/tmp/book
 backups copy shelf
-says 1 'try exited' backups can-restore shelf ''
+expect_output 1 'try exited' backups can-restore shelf ''
 backups restore shelf "$chosen" --yes
 grep first /tmp/book
 
@@ -52,14 +52,14 @@ touch "$PGDATA/standby.signal"
 start
 pg_ctl -s -t 600 promote
 second=$(add 2)
-says 0 "WAL up to $second" restore check-all "$second"
-grep 'lose what was written since' said
+expect_output 0 "WAL up to $second" restore check-all "$second"
+grep 'lose what was written since' printed
 # Only this volume has the last row.
 add 3
 pg_ctl -s -m immediate stop
 stopped=$(date -u '+%F %T.%6N+00')
 archived=$(pgbackrest info)
-says 1 'before the oldest backup' sh /etc/pgbackrest/restore.sh --yes '2001-01-01 00:00:00+00'
+expect_output 1 'before the oldest backup' sh /etc/pgbackrest/restore.sh --yes '2001-01-01 00:00:00+00'
 [[ $(pgbackrest info) == "$archived" ]]
 returns "$first" '{1}'
 backups copy pg
@@ -72,13 +72,13 @@ echo "--- the end of each abandoned timeline, and the end of the newest"
 add 5
 stop
 returns "$stopped" '{1,2,3}'
-says 0 'has the 2 rows' restore table '' orders "$between"
+expect_output 0 'has the 2 rows' restore table '' orders "$between"
 gives 5 'SELECT sum(id) FROM orders_restored'
 add 6
 stop
-says 1 'ends before' restore check-all "$(date -u '+%F %T.%6N+00')"
+expect_output 1 'ends before' restore check-all "$(date -u '+%F %T.%6N+00')"
 rm -r "$PGDATA"
-says 0 'its last transaction' restore check-all ''
+expect_output 0 'its last transaction' restore check-all ''
 returns '' '{1,2,3,6}'
 
 echo "--- a gap"
@@ -89,29 +89,29 @@ within=$(add 9)
 lost=$(sql 'SELECT pg_walfile_name(pg_switch_wal())')
 pgbackrest check
 find "$volume/pgbackrest/archive" -name "$lost-*" -delete
-says 1 'in a gap' restore check-all "$within"
-says 0 'has a gap there' restore check-all ''
-says 0 "WAL up to $before" restore check-all "$before"
+expect_output 1 'in a gap' restore check-all "$within"
+expect_output 0 'has a gap there' restore check-all ''
+expect_output 0 "WAL up to $before" restore check-all "$before"
 backups copy pg
 sleep 1
-says 0 'Uses the backup' restore check-all "$(now)"
+expect_output 0 'Uses the backup' restore check-all "$(now)"
 backups list pg json | python3 -c 'import json, sys
 listed = json.load(sys.stdin)
 assert [backup["kind"] for backup in listed["backups"]].count("full") == 3 and len(listed["recoverable"]) == 2 and not listed["restore_test"], listed'
-says 0 'last restore test: none yet' backups list
-cat said
-[[ $(grep -c ' full .* MiB' said) == 3 && $(grep -c 'recovery from' said) == 2 ]]
-grep superseded said
+expect_output 0 'last restore test: none yet' backups list
+cat printed
+[[ $(grep -c ' full .* MiB' printed) == 3 && $(grep -c 'recovery from' printed) == 2 ]]
+grep superseded printed
 
 echo "--- a database that was moving in"
 sql "CREATE SCHEMA lurus_move; COMMENT ON SCHEMA lurus_move IS '{\"phase\": \"following\"}'" \
     "CREATE SUBSCRIPTION lurus_move_1 CONNECTION 'host=/nowhere' PUBLICATION lurus_move WITH (connect = false, slot_name = NONE)"
 following=$(now)
-says 0 'shop is moving in' restore check-all "$following"
+expect_output 0 'shop is moving in' restore check-all "$following"
 sql 'DROP SCHEMA lurus_move' "ALTER DATABASE shop SET move_in.switched_at = $(date +%s.%N)"
-says 0 'shop moved in at' restore check-all "$following"
-says 0 'shop moved in at' restore check-database shop "$following"
+expect_output 0 'shop moved in at' restore check-all "$following"
+expect_output 0 'shop moved in at' restore check-database shop "$following"
 [[ $(restore check-all "$(now)") != *warning* ]]
 stop
-says 0 'in the middle of its move' sh /etc/pgbackrest/restore.sh --yes "$following"
-[[ $(<said) != *'CREATE SUBSCRIPTION'* ]]
+expect_output 0 'in the middle of its move' sh /etc/pgbackrest/restore.sh --yes "$following"
+[[ $(<printed) != *'CREATE SUBSCRIPTION'* ]]

@@ -9,14 +9,14 @@ has() { gives "$1" 'SELECT array_agg(id ORDER BY id) FROM orders'; }
 is_on() { gives "$1" 'SELECT left(pg_walfile_name(pg_current_wal_lsn()), 8)'; }
 member() { sh -c ". ./member.sh; $1"; }
 start_standby() { rm -r "$PGDATA" && cp -a "$volume/standby" "$PGDATA" && start; }
-reports() { for _ in $(seq 60); do says 0 "$1" sh "$PWD/own.sh" pg-1 && return || sleep 0.5; done; return 1; }
+reports() { for _ in $(seq 60); do expect_output 0 "$1" sh "$PWD/own.sh" pg-1 && return || sleep 0.5; done; return 1; }
 backups copy pg
 add 1
 stop
 touch "$PGDATA/standby.signal"
 cp -a "$PGDATA" "$volume/standby"
 start
-says 0 t member promote
+expect_output 0 t member promote
 add 2
 is_on 00000002
 stop
@@ -37,23 +37,23 @@ member 'skip_timelines 2'
 sh "$PWD/own.sh" "this member"
 [[ -e $PGDATA/pg_wal/00000002.history ]]
 stop
-says 1 'did not start in time' pg_ctl -s -t 2 -l /tmp/server.log start
+expect_output 1 'did not start in time' pg_ctl -s -t 2 -l /tmp/server.log start
 sh "$PWD/own.sh" "this member" 2>/dev/null || true
 timeout 60 sh -c 'while pg_ctl status >/dev/null; do sleep 0.2; done'
 start
 
 echo "--- the runbook's promotion takes the next one, and restores cross the skipped one"
-says 0 t member promote
+expect_output 0 t member promote
 is_on 00000003
 add 4
 sleep 1
 moment=$(add 5)
 add 6
 pgbackrest check
-says 0 '' sh "$PWD/own.sh" pg-1
-if grep 'cannot archive' said; then exit 1; fi
+expect_output 0 '' sh "$PWD/own.sh" pg-1
+if grep 'cannot archive' printed; then exit 1; fi
 stop
-says 0 'PostgreSQL is back' sh /etc/pgbackrest/restore.sh --yes "$moment"
+expect_output 0 'PostgreSQL is back' sh /etc/pgbackrest/restore.sh --yes "$moment"
 start
 has '{1,4,5}'
 is_on 00000004
@@ -66,4 +66,4 @@ add 7
 segment=$(sql 'SELECT pg_walfile_name(pg_switch_wal())')
 touch -d '3 minutes ago' "$PGDATA/pg_wal/archive_status/$segment.ready"
 reports 'follow "WAL archiving is failing" in the runbook'
-grep -F 'Permission denied' said
+grep -F 'Permission denied' printed

@@ -14,8 +14,8 @@ users=$work/users
 build_store() {
     local image
     for image in "$first_store" "$good_store" "$failing_store"; do
-        docker build --build-arg "BASE=$(pinned patroni)" --build-arg "RELEASE=${image##*:}" --tag "$image" "$application/django" >"$work/said" 2>&1 ||
-            fail "$(<"$work/said")"
+        docker build --build-arg "BASE=$(pinned patroni)" --build-arg "RELEASE=${image##*:}" --tag "$image" "$application/django" >"$work/printed" 2>&1 ||
+            fail "$(<"$work/printed")"
     done
 }
 
@@ -124,7 +124,7 @@ failed_migration() {
     begin=$SECONDS
     refuses "the migration of store failed" lurus rollout shop --yes
     stop_load $((SECONDS - begin))
-    grep -qF orders_have_a_release "$work/said" || fail "the log of the migration is not shown"
+    grep -qF orders_have_a_release "$work/printed" || fail "the log of the migration is not shown"
     [ "$(migration_runs)" = 1 ] || fail "the migration has run $(migration_runs) times"
     [ "$(applied)" = 0002_release ] || fail "the failed migration counts as applied"
     [ "$(starts "${all_of_store[@]}")" = "$before" ] || fail "a container has changed although the migration has failed"
@@ -151,7 +151,7 @@ crash_is_counted() {
 out_of_service() {
     on node-3 docker exec lurus-shop-edge-3-1 sh /tmp/nginx.sh drain 0 web-2
     refuses "edge-3 sends no requests to web-2" lurus status shop --on hosts
-    says "end the drain of web-2" lurus rollout shop --yes
+    expect_output "end the drain of web-2" lurus rollout shop --yes
     [ -z "$(on node-3 docker exec lurus-shop-edge-3-1 sh /tmp/nginx.sh drained)" ] || fail "web-2 is still drained"
 
     on node-2 systemctl --quiet is-active lurus-shop.readiness.timer || fail "nothing runs the readiness checks"

@@ -52,8 +52,8 @@ as_container() {
 # by_hand CLUSTER HOST SERVICE: starts a service from that host's folder on node-1, with nothing but Compose.
 by_hand() {
     tar --create --directory "$work/drivers/generated" "$1/hosts/$2" | on node-1 sh -ec 'mkdir -p /srv/drivers; tar --extract --directory /srv/drivers'
-    on node-1 docker compose --progress quiet --project-name drivers --file "/srv/drivers/$1/hosts/$2/docker-compose.yml" up --detach --no-deps "$3" 2>"$work/said" ||
-        fail "$(<"$work/said")"
+    on node-1 docker compose --progress quiet --project-name drivers --file "/srv/drivers/$1/hosts/$2/docker-compose.yml" up --detach --no-deps "$3" 2>"$work/printed" ||
+        fail "$(<"$work/printed")"
 }
 
 remove_by_hand() {
@@ -84,7 +84,7 @@ drivers() {
     rm --recursive --one-file-system "$clone/generated/shop-staging"
     for words in gen "secrets shop" "secrets queue"; do
         # shellcheck disable=SC2086
-        NATS_IMAGE=$nats_image lurus $words >"$work/said" 2>&1 || fail "$(<"$work/said")"
+        NATS_IMAGE=$nats_image lurus $words >"$work/printed" 2>&1 || fail "$(<"$work/printed")"
     done
     for number in 1 2 3; do
         on node-1 ip address add "10.9.0.1$number/32" dev lo

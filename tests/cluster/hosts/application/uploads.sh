@@ -36,11 +36,11 @@ uploads() {
 
     in_member gallery-1 'rm /uploads/a/small'
     refuses "is not empty" restore_uploads
-    says "restored into gallery: 2 files" restore_uploads --only 'uploads/a/s*'
+    expect_output "restored into gallery: 2 files" restore_uploads --only 'uploads/a/s*'
     uploaded | diff "$work/uploaded" - || fail "the deleted file is not back"
 
     in_member backups-gallery-files-1 'find /volumes -mindepth 2 -delete'
-    says "restored into gallery: 2 files" restore_uploads
+    expect_output "restored into gallery: 2 files" restore_uploads
     uploaded | diff "$work/uploaded" - || fail "the volume is not restored"
     is_clean
 }
