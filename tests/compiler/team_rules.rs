@@ -7,14 +7,14 @@ use crate::compiled::{compiled, read};
 
 fn add_requirement(cluster: &mut Cluster) {
     cluster.require("orders are safe", |guarantees| {
-        let min = [
+        let least = [
             "pg durability: ensures fsync",
             "pg durability: ensures synchronous replication",
             "pg reach: ensures that plaintext is refused",
             "pg recovery: ensures RPO <= 5m",
             "pg recovery: ensures backup retention >= 14d",
         ];
-        let missing = min.iter().filter(|line| !guarantees.implies(line));
+        let missing = least.iter().filter(|line| !guarantees.implies(line));
         missing.map(|line| format!("missing: {line}")).collect()
     });
 }
